@@ -12,12 +12,12 @@ import vidgen
 from tests.single_image.test_cinemagraph_bodies import with_red
 from tests.single_image.test_cinemagraph_fluids import PHOTO, SIZE, flows, run
 from tests.single_image.test_cinemagraph_subjects import STREET, THING, THING_PATCHES, animated, outlining_red, thing_on_ground
-from tests.single_image.test_cinemagraph_wind_flames_camera import NOTHING, box, filmed, recognizing, standing
+from tests.single_image.test_cinemagraph_wind_flames_camera import box, filmed, recognizing, standing
 from vidgen.errors import ConfigError
 from vidgen.imaging.masks import Component
 from vidgen.single_image.cinemagraph.contents import PhotoContents
 from vidgen.single_image.cinemagraph.corridor import Corridor, Drive
-from vidgen.single_image.cinemagraph.depth import layers_of_map, under
+from vidgen.single_image.cinemagraph.depth import Shapes, layers_of_map, under
 from vidgen.single_image.cinemagraph.depth_maps import read_disparity, sharpened
 from vidgen.single_image.cinemagraph.regions import RegionKind
 from vidgen.single_image.cinemagraph.steering import Steering
@@ -26,10 +26,6 @@ from vidgen.single_image.images import resize_mask
 
 ROWS, COLUMNS = np.indices(SIZE, np.float32)
 SUBJECT = box((40, 130), (90, 150))
-
-
-def curvature(values):
-    return np.abs(np.diff(values, 2)).max()
 
 
 def test_a_surface_is_the_solution_of_its_least_squares_problem():
@@ -69,7 +65,7 @@ def test_a_picture_without_depth_shifts_and_does_not_orbit(monkeypatch):
 def test_a_subject_has_some_relief_and_its_feet_stay_on_the_ground():
     subject = box((40, 130), (70, 170))
     disparity = np.where(subject, 0.5 + (COLUMNS - 70) / 250, ROWS / 400)
-    layers = layers_of_map(disparity, [subject], NOTHING)
+    layers = layers_of_map(disparity, [subject])
     (card,) = layers.cards
     assert 0.08 < np.ptp(under(subject, card.disparity)) < 0.3
     feet, head = box((129, 130), (90, 150)), box((40, 60), (90, 150))
@@ -77,12 +73,11 @@ def test_a_subject_has_some_relief_and_its_feet_stay_on_the_ground():
     assert under(head, card.disparity - layers.background).min() > 0.4
 
 
-def test_a_face_is_leveled_and_a_pole_stays_straight():
-    bumps = 0.5 + 0.2 * np.sin(COLUMNS / 6) * np.sin(ROWS / 6)
-    face, pole = box((50, 100), (100, 140)), box((10, 150), (28, 29))
-    background = layers_of_map(bumps, [], face, pole).background
-    assert np.ptp(under(face, background)) < 0.05
-    assert curvature(background[8:-8, 9]) < curvature(background[8:-8, 64]) / 5
+def test_a_face_is_leveled():
+    bumps = 0.5 + 0.2 * np.sin(COLUMNS / 12) * np.sin(ROWS / 12)
+    face = box((50, 100), (100, 140))
+    free, level = (layers_of_map(bumps, shapes=Shapes(protected)).background for protected in (None, face))
+    assert np.ptp(under(face, level)) < 0.02 < 0.1 < np.ptp(under(face, free))
 
 
 def test_a_dolly_zoom_keeps_the_size_of_the_subject_and_shrinks_the_distance():

@@ -327,11 +327,17 @@ def test_a_drawing_stays_flat(monkeypatch):
 
 
 @pytest.mark.long
-def test_a_subject_whose_outline_is_disputed_is_not_cut_out(monkeypatch):
+def test_a_disputed_part_of_an_outline_holds_on_to_the_background_and_a_mostly_disputed_one_is_not_cut(monkeypatch):
+    def layers_with(extra):
+        monkeypatch.setattr(PhotoContents, "subjects", [THING | extra])
+        return animated(photo, 1, camera="push")[1].camera.layers
+
     photo = thing_on_ground(monkeypatch)
-    assert len(animated(photo, 1, camera="push")[1].camera.layers.cards) == 1
-    monkeypatch.setattr(PhotoContents, "subjects", [THING | box((40, 60), (130, 140))])
-    layers = animated(photo, 1, camera="push")[1].camera.layers
+    bump = box((46, 60), (130, 140))
+    layers = layers_with(bump)
+    gaps = layers.cards[0].disparity - layers.background
+    assert under(box((46, 50), (130, 140)), gaps).max() < 0.1 < 0.3 < under(box((60, 64), (100, 102)), gaps).min()
+    layers = layers_with(box((40, 60), (100, 140)))
     assert not layers.cards
     assert np.ptp(under(THING, layers.background)) < 0.2 < under(THING, layers.background).min() - layers.background[:5].max()
 

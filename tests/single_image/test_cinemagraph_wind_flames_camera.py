@@ -19,6 +19,7 @@ from vidgen.imaging.masks import distance_to
 from vidgen.media import images
 from vidgen.single_image.cinemagraph import head
 from vidgen.single_image.cinemagraph.bodies import away_from_pole
+from vidgen.single_image.cinemagraph.camera_paths import CameraMove
 from vidgen.single_image.cinemagraph.contents import PhotoContents
 from vidgen.single_image.cinemagraph.cutouts import plate_behind
 from vidgen.single_image.cinemagraph.depth import Card, DepthLayers, layers_of_map
@@ -29,7 +30,6 @@ from vidgen.single_image.cinemagraph.lights import is_like_a_candle
 from vidgen.single_image.cinemagraph.motion import Arrow, PhotoMotion, eddies, estimate_motion, jet
 from vidgen.single_image.cinemagraph.oscillation import Oscillation, traveling
 from vidgen.single_image.cinemagraph.outlining import Outline, Outliner
-from vidgen.single_image.cinemagraph.parallax import CameraMove
 from vidgen.single_image.cinemagraph.regions import RegionKind, read_regions, to_colors
 from vidgen.single_image.cinemagraph.rendering import motion_map, render_loop
 from vidgen.single_image.cinemagraph.steering import Steering
@@ -56,11 +56,13 @@ def standing(*subjects, horizon=80):
     disparity = np.tile(((np.arange(160, dtype=np.float32) - horizon) / (130 - horizon)).clip(0)[:, None], (1, 240))
     for subject in subjects:
         disparity[subject] = 1
-    return layers_of_map(disparity, subjects, NOTHING)
+    return layers_of_map(disparity, subjects)
 
 
-def filmed(photo, path, layers, num_frames=8, is_one_way=False):
-    motion = PhotoMotion(NOTHING.astype(np.uint8), np.zeros((*SIZE, 2), np.float32), camera=CameraMove(path, layers, is_one_way))
+def filmed(photo, path, layers, num_frames=8, is_one_way=False, strength=1):
+    motion = PhotoMotion(
+        NOTHING.astype(np.uint8), np.zeros((*SIZE, 2), np.float32), strength, camera=CameraMove(path, layers, is_one_way)
+    )
     return list(render_loop(photo, motion, num_frames))
 
 

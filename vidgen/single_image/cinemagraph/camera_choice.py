@@ -11,17 +11,20 @@ import numpy as np
 from vidgen.errors import InputError
 from vidgen.imaging.areas import connected_to
 from vidgen.imaging.masks import grown, union
+from vidgen.single_image.cinemagraph.camera_paths import CameraMove, CameraPath
 from vidgen.single_image.cinemagraph.contents import PhotoContents
 from vidgen.single_image.cinemagraph.corridor import Corridor, DriveMove, street_likelihood
-from vidgen.single_image.cinemagraph.depth import DepthLayers, layers_of_map
+from vidgen.single_image.cinemagraph.cutouts import left_behind
+from vidgen.single_image.cinemagraph.depth import DepthLayers, Shapes, layers_of_map
 from vidgen.single_image.cinemagraph.grids import extent, grid_size
-from vidgen.single_image.cinemagraph.head import LIKELY, SUSPECTED
+from vidgen.single_image.cinemagraph.head import LEVEL_CLASSES, LIKELY, SUSPECTED
 from vidgen.single_image.cinemagraph.motion import PhotoMotion
-from vidgen.single_image.cinemagraph.parallax import CameraMove, CameraPath
 from vidgen.single_image.cinemagraph.regions import BODIES, EYE_CATCHING, RegionKind, resize_regions
 from vidgen.single_image.cinemagraph.rendering import NUM_FRAMES, render_loop
 from vidgen.single_image.cinemagraph.rigid import contrast
-from vidgen.single_image.images import resize_mask
+from vidgen.single_image.cinemagraph.shots import Shot, with_visible_travel
+from vidgen.single_image.cinemagraph.straight_lines import find_lines
+from vidgen.single_image.images import Size, resize_mask
 from vidgen.weights.hub import OfflineError
 
 log = logging.getLogger(__name__)
@@ -34,11 +37,19 @@ _OUTLINE_EXTENTS = 0.012
 """So near to its outline, the contrast in a region is that of what stands beside it."""
 _MIN_VISIBLE_AREA, _MIN_AREA_IN_PORTRAIT = 0.05, 0.3
 """Shares of the photo. In a portrait, the viewer looks at the face."""
-_SUBJECT_AREA, _SCENERY_AREA = 0.01, 0.35
-"""What moves is the subject from these shares of the photo on: if it catches the eye, and if it is sky, water or foliage."""
+_SUBJECT_AREA = 0.01
+"""What catches the eye is the subject from this share of the photo on."""
 _TRIAL_CELLS, _TRIAL_STEP = 320, 19
-_CHANGE_LEVELS, _MIN_CHANGED_AREA = 16, 0.03
+_CHANGE_LEVELS, _MIN_CHANGED_AREA = 16, 0.05
 """In a small trial of the loop, this share of the photo must change by this much."""
+_MAX_DOUBTFUL_SHARE = 0.25
+"""Of the outline of a subject that is cut out."""
+_WALL_DISPARITY = 0.15
+"""A scene has walls if both of its sides are this much nearer than its middle."""
+_TEXTURE_REACH_EXTENTS = 0.02
+"""A plain area is seen to move with an edge that is this near."""
+_MIN_PARALLAX_WIDTHS = 0.01
+"""With less, as in a close-up, the camera pushes in, which shows without any depth."""
 _POSSIBLE_STREET = 0.82
 """The camera drives into a photo from this `street_likelihood` on."""
 
@@ -59,8 +70,6 @@ def moves_too_little(contents: PhotoContents, motion: PhotoMotion) -> bool:
         return True
     catches_eye = np.isin(regions, EYE_CATCHING)
     if catches_eye.mean() > _SUBJECT_AREA or (regions == RegionKind.FIRE).any():  # a flame lights all around it
-        return False
-    if (regions > 0).mean() > _SCENERY_AREA and contents.salience[regions > 0].mean() > LIKELY * contents.salience.mean():
         return False
     return _changed_share(contents.photo, motion) < _MIN_CHANGED_AREA
 
@@ -99,23 +108,46 @@ def camera_move(
     except OfflineError as error:
         log.warning("%s; the camera moves without separating the subject from the background", error)
     if layers is None:
-        layers = (
-            DepthLayers.flat(photo.shape) if disparity is None else layers_of_map(disparity, [], np.zeros_like(disparity, bool))
-        )
-    return CameraMove(choice or _path(photo, layers), layers)
+        layers = DepthLayers.flat(photo.shape) if disparity is None else _layers_of_unknown(photo, disparity)
+    size = photo.shape[0], photo.shape[1]
+    visibility = _visibility(photo, layers.grid)
+    move = with_visible_travel(CameraMove(choice or _path(photo, layers), layers), size, visibility)
+    if choice is None and Shot(move, size, 1).parallax(visibility) < _MIN_PARALLAX_WIDTHS:
+        return CameraMove("push", layers)
+    return move
+
+
+def _visibility(photo: np.ndarray, grid: Size) -> np.ndarray:
+    """Return how well motion would show in each cell, from almost 0 in a plain area to 1."""
+    is_textured = grown(contrast(photo) > _VISIBLE_LEVELS, _TEXTURE_REACH_EXTENTS * extent(photo.shape))
+    return resize_mask(is_textured.astype(np.float32), grid).clip(1e-3)
+
+
+def _layers_of_unknown(photo: np.ndarray, disparity: np.ndarray) -> DepthLayers:
+    """Without a network, nothing is cut out, and any line may lie on the ground."""
+    return layers_of_map(disparity, shapes=Shapes(lines=find_lines(photo, ground=np.ones(disparity.shape, bool))))
 
 
 def _layers(contents: PhotoContents, motion: PhotoMotion, disparity: np.ndarray | None) -> DepthLayers:
-    """Cut out the subjects whose outlines can be trusted. The others stay in the background, and keep their shape there."""
+    """Cut out the subjects whose outlines can mostly be trusted. The others stay in the background, and keep their shape there."""
     disparity = contents.disparity if disparity is None else disparity
     main = contents.main_subject
     if main is not None:  # an outline often lacks the feet or the tail
         main = main | connected_to(main, contents.probability("being") > SUSPECTED)
     if not disparity.any():
         return replace(DepthLayers.flat(contents.size), subject=main)
-    cards = [subject for subject in contents.subjects if _stays_in_outline(subject, motion) and contents.outliner.confirms(subject)]
-    rigid = contents.protected | union([*contents.subjects, *([] if main is None else [main])], contents.size)
-    return replace(layers_of_map(disparity, cards, rigid, contents.poles), subject=main)
+    cards = []
+    doubtful = np.zeros(contents.size, bool)
+    for subject in contents.subjects:
+        if _stays_in_outline(subject, motion):
+            doubts = contents.outliner.disputed(subject) | left_behind(contents.photo, subject)
+            outline = subject & grown(~subject, 1)
+            if outline.any() and doubts[outline].mean() < _MAX_DOUBTFUL_SHARE:
+                cards.append(subject)
+                doubtful |= doubts
+    solid = union([*contents.subjects, *([] if main is None else [main])], contents.size)
+    solid |= contents.probability(*LEVEL_CLASSES, "plant") < LIKELY  # or a tower would bend where none of its edges is found
+    return replace(layers_of_map(disparity, cards, Shapes(contents.protected, solid, contents.lines, doubtful)), subject=main)
 
 
 def _stays_in_outline(subject: np.ndarray, motion: PhotoMotion) -> bool:
@@ -125,7 +157,12 @@ def _stays_in_outline(subject: np.ndarray, motion: PhotoMotion) -> bool:
 
 
 def _path(photo: np.ndarray, layers: DepthLayers) -> CameraPath:
-    """An orbit shows depth best, but needs a subject, and something to see behind it."""
-    if layers.subject is None or not layers.has_parallax:
-        return "push"
-    return "orbit" if shows_motion(photo, ~layers.subject * np.uint8(RegionKind.PAINTED)) else "push"
+    """Return the path that suits a scene.
+
+    An orbit needs a subject, and something to see behind it. A push passes the walls of a room or a street, but in open land it
+    looks like a zoom.
+    """
+    if layers.subject is not None:
+        return "orbit" if shows_motion(photo, ~layers.subject * np.uint8(RegionKind.PAINTED)) else "push"
+    left, middle, right = (third.mean() for third in np.array_split(layers.background, 3, axis=1))
+    return "push" if min(left, right) - middle > _WALL_DISPARITY else "pan"

@@ -34,6 +34,7 @@ from vidgen.single_image.cinemagraph.regions import (
 )
 from vidgen.single_image.cinemagraph.rigid import contrast, straight_edges
 from vidgen.single_image.cinemagraph.solids import Solids
+from vidgen.single_image.cinemagraph.straight_lines import Line, find_lines
 from vidgen.single_image.images import resize_mask
 
 _SOLIDS = ("still", "ground", "being", "thing", "lettering", "cloth", "plant")
@@ -181,11 +182,6 @@ class PhotoContents:
         parts = components(is_opening & self.vessels, round(_MIN_OPENING_PATCHES * self._patch_pixels**2))
         return union((convex_hull(part.in_frame(self.size)) for part in parts), self.size)
 
-    @property
-    def salience(self) -> np.ndarray:
-        """1 on what the photo is about, and 0 on its backdrop; float32 [H,W]."""
-        return resize_mask(self.loose_things.salience, self.size)
-
     @cached_property
     def street_labels(self) -> StreetLabels:
         """The labels that the photo has if it shows a street. This also needs ResNet-18."""
@@ -293,6 +289,11 @@ class PhotoContents:
             beyond = _POLE_OVERSHOOT * (end - start)
             cv2.line(lines, np.rint(start - beyond).astype(int).tolist(), np.rint(end + beyond).astype(int).tolist(), 1)
         return lines.view(bool)
+
+    @cached_property
+    def lines(self) -> list[Line]:
+        """What must stay straight when the camera moves."""
+        return find_lines(self.photo, self.probability(*head.LEVEL_CLASSES) > CERTAIN)
 
     def _flames(self) -> np.ndarray:
         """All flames. That of a candle is smaller than a patch, so the head only suspects it, and its shape must confirm it."""

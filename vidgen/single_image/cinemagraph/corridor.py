@@ -85,6 +85,10 @@ class Corridor:
         walls = np.interp(x, wall_x[is_ahead] / remaining[is_ahead], self.walls[is_ahead] / remaining[is_ahead])
         return np.maximum(y, walls.astype(np.float32))
 
+    def way(self, strength: float) -> float:
+        """Return how far `forward` a drive goes. It stays clear of what stands ahead."""
+        return min(strength * _DRIVE_M / (Pinhole.focal_length * Pinhole.height_m), _MAX_APPROACH / float(self.walls.min()))
+
     def offsets(self, size: tuple[int, ...], forward: float) -> tuple[np.ndarray, np.ndarray]:
         """Return how far the columns [W] and the rows [H,1] of a frame are from the vanishing point."""
         y, x = ((np.arange(side, dtype=np.float32) + 0.5) / size[1] for side in size[:2])
@@ -146,8 +150,7 @@ class Drive:
     ) -> None:
         self._corridor = corridor
         self._is_one_way = is_one_way
-        forward = strength * _DRIVE_M / (Pinhole.focal_length * Pinhole.height_m)
-        self._forward = min(forward, _MAX_APPROACH / float(corridor.walls.min()))
+        self._forward = corridor.way(strength)
         self._hood = blurred(corridor.hood, 1)
         self._uncovering = None if frozen is None else cv2.subtract(plate_behind(photo, frozen), photo, dtype=cv2.CV_16S)
 

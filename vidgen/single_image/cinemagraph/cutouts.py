@@ -9,12 +9,15 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
+from vidgen.imaging.areas import connected_to
 from vidgen.imaging.interpolation import interpolated
-from vidgen.imaging.masks import Component, closed, distance_to, grown, nearest_filled
+from vidgen.imaging.masks import Component, closed, distance_to, grown, nearest_filled, without_small
 from vidgen.scene.compositing import over
+from vidgen.scene.inpainting import inpainted
 from vidgen.scene.matting import cut_out
-from vidgen.single_image.cinemagraph.grids import coordinates, doubled, extent, gradient, sampled, smoothed
+from vidgen.single_image.cinemagraph.grids import coordinates, doubled, extent, gradient, grid_size, odd_side, sampled, smoothed
 from vidgen.single_image.cinemagraph.regions import seam_pixels
+from vidgen.single_image.images import resize_mask
 
 _RIM_EXTENTS = 0.008
 """Outside an outline, where colors may still belong to the thing."""
@@ -25,6 +28,13 @@ _OPAQUE_LEVELS = 60
 """The difference from the plate at which a pixel of that rim belongs wholly to the thing."""
 _STRIP_EXTENTS = 0.015
 """So much of the background beside a thing is mirrored; farther away, it may be something else."""
+_SEAM_EXTENTS = (0.008, 0.018)
+"""Between these depths in a hole, mirror images give way to patches."""
+_LEFTOVER_CELLS, _MIN_LEFTOVER_CELLS = 240, 6
+_LEFTOVER_EXTENTS = 0.035
+"""A part that an outline lacks is looked for within this distance."""
+_LEFTOVER_LEVELS, _LEFTOVER_GRAINS = 40, 4
+"""It differs from the background by so many levels, plus so many times the median deviation of the background itself."""
 _GRAIN_EXTENTS = 0.01
 """Over this distance, a background has one grain."""
 _NOISE_LEVELS = 0.3
@@ -113,6 +123,22 @@ def plate_behind(photo: np.ndarray, mask: np.ndarray, rim_extents: float = _RIM_
     return sampled(smooth, coordinates(mask.shape) + way_out + np.sign(way_out) * into_strip)
 
 
+def textured_plate(photo: np.ndarray, hole: np.ndarray, borders: tuple[int, int, int, int]) -> np.ndarray:
+    """The photo with a hole filled, and continued by (top, bottom, left, right) pixels beyond its edges; uint8 [h,w,3].
+
+    This is for a camera, which uncovers more than a strip, where mirror images would repeat. They only hide the seam; farther in,
+    the background is filled with patches of itself.
+    """
+    extent_pixels = extent(hole.shape)
+    mirrored = cv2.copyMakeBorder(plate_behind(photo, hole, rim_extents=0) if hole.any() else photo, *borders, cv2.BORDER_REFLECT)
+    hole = np.pad(hole, (borders[:2], borders[2:]), constant_values=True)
+    if hole.all() or not hole.any():
+        return mirrored
+    of_patches = np.interp(distance_to(~hole) / extent_pixels, _SEAM_EXTENTS, (0, 1)).astype(np.float32)
+    is_clean = ~grown(hole, _RIM_EXTENTS * extent_pixels)  # of stray hairs, which would be copied all over
+    return over(mirrored, inpainted(mirrored, hole, is_clean), of_patches)
+
+
 def _way_out(hole: np.ndarray) -> np.ndarray:
     """Pixels to the right to the nearest place in the same row that is outside a hole, float32 [H,W]; long if there is none."""
     columns = np.arange(hole.shape[1], dtype=np.float32)
@@ -120,6 +146,29 @@ def _way_out(hole: np.ndarray) -> np.ndarray:
     to_left = np.maximum.accumulate(np.where(hole, -none, columns), axis=1) - columns
     to_right = np.minimum.accumulate(np.where(hole, none, columns)[:, ::-1], axis=1)[:, ::-1] - columns
     return np.where(to_right < -to_left, to_right, to_left)
+
+
+def left_behind(photo: np.ndarray, mask: np.ndarray) -> np.ndarray:
+    """The places just outside the outline of a thing whose color is the thing's, and not that of the background farther out.
+
+    They are likely a part that the outline lacks, such as the tip of a beak. Both masks are bool [H,W].
+    """
+    grid = grid_size(mask.shape, _LEFTOVER_CELLS)
+    colors = resize_mask(photo, grid)
+    inside = resize_mask(mask.astype(np.float32), grid)
+    distance = distance_to(inside > 0.5) / extent(grid)
+    from_thing = np.abs(colors - interpolated(colors, inside == 1)).max(2)
+
+    # Medians are not misled by the parts that are looked for.
+    side = odd_side(3 * _LEFTOVER_EXTENTS * extent(grid))
+    is_background = distance > _LEFTOVER_EXTENTS / 2
+    from_background = cv2.absdiff(colors, cv2.medianBlur(nearest_filled(colors, is_background), side)).max(2)
+    grain = cv2.medianBlur(nearest_filled(from_background, is_background), side).astype(np.float32)
+    stands_out = from_background > _LEFTOVER_LEVELS + _LEFTOVER_GRAINS * grain
+    is_alike = stands_out & (from_thing < from_background / 2)
+    parts = connected_to(distance <= _RIM_EXTENTS, is_alike & (inside < 0.5) & (distance < _LEFTOVER_EXTENTS))
+    parts = without_small(parts & (distance > _RIM_EXTENTS), _MIN_LEFTOVER_CELLS)
+    return resize_mask(grown(parts, _RIM_EXTENTS * extent(grid) + 1).astype(np.float32), (mask.shape[0], mask.shape[1])) > 0
 
 
 def matted(photo: np.ndarray, plate: np.ndarray, mask: np.ndarray) -> np.ndarray:

@@ -15,10 +15,10 @@ from vidgen.imaging.areas import connected_to
 from vidgen.imaging.conditions import resize_image
 from vidgen.imaging.masks import components, distance_to, nearest_filled
 from vidgen.single_image.cinemagraph.bodies import away_from_pole
+from vidgen.single_image.cinemagraph.camera_paths import CameraMove
 from vidgen.single_image.cinemagraph.corridor import DriveMove
 from vidgen.single_image.cinemagraph.grids import coordinates, extent, gradient, grid_size, smoothed
 from vidgen.single_image.cinemagraph.journeys import Journey
-from vidgen.single_image.cinemagraph.parallax import CameraMove
 from vidgen.single_image.cinemagraph.regions import KINDS, RegionKind, resize_regions
 from vidgen.single_image.images import resize_mask, size_text
 

@@ -18,7 +18,6 @@ from vidgen.imaging.masks import (
     Component,
     blurred,
     depth_inside,
-    distance_to,
     grown,
     nearest_filled,
     overlap,
@@ -54,8 +53,6 @@ _MIN_STABILITY = 0.7
 """The IoU of a mask with itself when its threshold moves by one logit either way."""
 _MIN_SCORE = 0.85
 """The overlap that SAM must expect with the true outline."""
-_MAX_DISPUTED = 0.015
-"""At most this share of a trusted outline is far from a second one."""
 _MIN_COVERED = 0.85
 """Of what the head is sure of, which must be inside an outline."""
 _MIN_SUSPECTED = 0.75
@@ -156,12 +153,12 @@ class Outliner:
                 return self._fitted(mask) | grown(core, -self._patch_pixels / 2)
         return None
 
-    def confirms(self, mask: np.ndarray) -> bool:
-        """Tell whether SAM draws nearly the same outline when it is given only the box of a mask."""
+    def disputed(self, mask: np.ndarray) -> np.ndarray:
+        """Return the areas at the outline of a mask about which SAM clearly disagrees when it is given only the mask's box."""
         second = self.at(box=Component.of(mask).box.tolist()).mask
-        own, other = (one & grown(~one, 1) for one in (mask, second))
-        is_disputed = distance_to(other)[own] > self._patch_pixels / 2
-        return bool(own.any() and is_disputed.mean() < _MAX_DISPUTED)
+        reach_pixels = self._patch_pixels / 2
+        is_far = (mask & ~grown(second, reach_pixels)) | (second & ~grown(mask, reach_pixels))
+        return connected_to(grown(~mask, 1), mask ^ second) & grown(is_far, reach_pixels)
 
     def _fitted(self, mask: np.ndarray) -> np.ndarray:
         """A mask with the pixels beside it that have its colors, and not those of its surroundings; SAM's grid is coarse."""

@@ -12,6 +12,7 @@ import numpy as np
 from vidgen.imaging.masks import Component, components, nearest_filled
 from vidgen.single_image.cinemagraph.bodies import Body, find_bodies
 from vidgen.single_image.cinemagraph.breathing import Breathing
+from vidgen.single_image.cinemagraph.camera_paths import CameraMove
 from vidgen.single_image.cinemagraph.corridor import Drive, DriveMove
 from vidgen.single_image.cinemagraph.cutouts import Layers
 from vidgen.single_image.cinemagraph.flames import Flames, Flicker
@@ -20,7 +21,7 @@ from vidgen.single_image.cinemagraph.foliage import Foliage
 from vidgen.single_image.cinemagraph.grids import extent
 from vidgen.single_image.cinemagraph.journeys import Traveler, plate_without
 from vidgen.single_image.cinemagraph.motion import PhotoMotion
-from vidgen.single_image.cinemagraph.parallax import CameraMove, Parallax
+from vidgen.single_image.cinemagraph.parallax import Parallax
 from vidgen.single_image.cinemagraph.plumes import Plume
 from vidgen.single_image.cinemagraph.regions import SOURCES, RegionKind, to_colors
 from vidgen.single_image.cinemagraph.rigid import focus

@@ -17,12 +17,13 @@ from vidgen.media import paths
 from vidgen.media.masks import read_mask
 from vidgen.single_image.cinemagraph.arrows import Directions, read_arrows
 from vidgen.single_image.cinemagraph.camera_choice import CameraChoice, camera_move, drive_into, moves_too_little
+from vidgen.single_image.cinemagraph.camera_paths import CameraMove
 from vidgen.single_image.cinemagraph.contents import PhotoContents
 from vidgen.single_image.cinemagraph.corridor import DriveMove
 from vidgen.single_image.cinemagraph.depth_maps import read_disparity
 from vidgen.single_image.cinemagraph.grids import extent
+from vidgen.single_image.cinemagraph.head import LEVEL_CLASSES
 from vidgen.single_image.cinemagraph.motion import FLUIDS, Arrow, PhotoMotion, check_arrows, check_speed, estimate_motion
-from vidgen.single_image.cinemagraph.parallax import CameraMove
 from vidgen.single_image.cinemagraph.pointing import ADDED_MOVEMENTS, Pointer, check_pointers, pointed, suggested_pointer
 from vidgen.single_image.cinemagraph.regions import (
     SUBSTANCES,
@@ -33,6 +34,7 @@ from vidgen.single_image.cinemagraph.regions import (
     within,
 )
 from vidgen.single_image.cinemagraph.rigid import contrast
+from vidgen.single_image.cinemagraph.shots import Shot
 from vidgen.single_image.images import InputImage, Size, resize_mask, size_text
 from vidgen.weights.hub import OfflineError
 
@@ -193,11 +195,29 @@ def steered_motion(
             f"{photo.name}: nothing moves: found nothing to animate, or all of it is set to stay still", hint=hint
         )
     if camera is not None:
-        motion = replace(motion, camera=replace(camera, is_one_way=steering.one_way))
+        motion = _with_camera(motion, replace(camera, is_one_way=steering.one_way))
         shows_little_else = not steering.needs_camera or not motion.regions.any()
         if is_recognized and shows_little_else and not (is_directed or steering.chooses_regions):
             motion = replace(motion, suggestion=suggested_pointer(contents, 1 / scale))
     return _with_strengths(motion, steering.strengths)
+
+
+def _with_camera(motion: PhotoMotion, camera: CameraMove | DriveMove) -> PhotoMotion:
+    """Add a camera, and say what limits it if it cannot move as much more than usual as was asked for."""
+    motion = replace(motion, camera=camera)
+    if motion.strength <= 1:
+        return motion
+    limit: str | None
+    if isinstance(camera, DriveMove):
+        factor, limit = camera.corridor.way(motion.strength) / camera.corridor.way(1), "it would run into what is ahead"
+    else:
+        shot = Shot(camera, (motion.regions.shape[0], motion.regions.shape[1]), motion.strength)
+        factor, limit = shot.factor, shot.limit
+    if limit is None or round(factor, 1) >= round(motion.strength, 1):
+        return motion
+    note = f"the camera moves {factor:.1f} times as far as usual, not {motion.strength:g}, or else {limit}"
+    log.warning("%s", note)
+    return replace(motion, notes=[*motion.notes, note])
 
 
 def _with_arrows(photo: InputImage, directions: Directions, speed: float) -> PhotoMotion:
@@ -309,7 +329,7 @@ def _wants_camera(steering: Steering, contents: PhotoContents, motion: PhotoMoti
 def _sky_and_ground(contents: PhotoContents) -> list[np.ndarray]:
     """Find the masks that tell which end of a depth map is near; without DINOv2 they are empty."""
     try:
-        return [contents.probability(*names) > 0.5 for names in (["sky"], ["ground", "lake", "sea", "river"])]
+        return [contents.probability(*names) > 0.5 for names in (["sky"], LEVEL_CLASSES)]
     except OfflineError:
         return [np.zeros(contents.size, bool)] * 2
 

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Annotated, Literal, Self
 
 from pydantic import Field
 
 from vidgen.errors import ConfigError
-from vidgen.translators.settings import DataFacts, Weight
+from vidgen.translators.settings import DataFacts, Material, Weight
 from vidgen.types import Input
 from vidgen.vid2vid.generators.street_hd.catalog import NUM_CLASSES, Surface, class_of
 from vidgen.vid2vid.settings.base import BaseConfig, GeneratorSettings
@@ -50,6 +51,9 @@ class StreetHdSettings(GeneratorSettings):
             raise ValueError("the generator street-hd needs num_input_frames 2 and first_frame zeros")
         if self.classes and len(self.classes) != config.num_labels:
             raise ValueError(f"generator.classes has {len(self.classes)} entries for {config.num_labels} labels")
+
+    def recipes(self) -> Mapping[Material, str]:
+        return {"rendered_drives": "vid2vid/street_hd", "filmed_drives": "vid2vid/street_hd_tuning"}
 
     def following(self, facts: DataFacts) -> Self:
         self.check_data(facts)

@@ -12,6 +12,7 @@ from collections.abc import Iterable, Sequence
 
 from vidgen.evaluation.kinds import KINDS, Severity
 from vidgen.evaluation.report import Finding
+from vidgen.metrics.detectors.noise import NOISE_LEVELS
 
 MODERATE = 0.1
 SEVERE = 0.3
@@ -41,12 +42,22 @@ def are_slight(findings: Sequence[Finding]) -> bool:
     return not any(each.level for each in findings) and sum(each.spoiled or 0 for each in findings) < MODERATE
 
 
+def is_noise(finding: Finding) -> bool:
+    """Tell whether a finding is boiling that fills the frame, and is as strong as noise."""
+    return finding.kind == "boiling" and finding.area == 1 and finding.amount >= NOISE_LEVELS
+
+
+def counts_in_steadiness(finding: Finding) -> bool:
+    """Tell whether the steadiness loses what a finding spoils. It leaves out the finest grain, and so most of the noise."""
+    return finding.kind in KINDS and KINDS[finding.kind].lowers_steadiness and not is_noise(finding)
+
+
 def graded(findings: Iterable[Finding], steadiness: float | None) -> list[Finding]:
     """Bring the findings of a video into line with its steadiness; the worst first."""
     result = []
     for finding in findings:
         spoiled = finding.spoiled or 0.0
-        if steadiness is not None and KINDS[finding.kind].lowers_steadiness:
+        if steadiness is not None and counts_in_steadiness(finding):
             spoiled = min(spoiled, round(1 - steadiness / 100, 4))
         result.append(finding.model_copy(update={"spoiled": spoiled, "severity": severity_of(spoiled, steadiness)}))
     return sorted(result, key=lambda each: -(each.spoiled or 0.0))

@@ -11,6 +11,7 @@ from vidgen.metrics.cells import averaged, frame_means, length, regions, windows
 from vidgen.metrics.changes import LAG, Changes
 from vidgen.metrics.detectors.cues import MAX_SPEED, has_texture
 from vidgen.metrics.detectors.evidence import MIN_AREA, Evidence, or_else, widespread
+from vidgen.metrics.detectors.noise import noise_levels
 
 STICKING = 0.1
 """Correlation by which fine texture outlasts coarse structure. In real motion, it is the first to go."""
@@ -57,7 +58,7 @@ def _sticking(changes: Changes, speeds: np.ndarray) -> tuple[Evidence, np.ndarra
 
 
 def _boiling(changes: Changes, speeds: np.ndarray, sticks: np.ndarray) -> Evidence:
-    """Texture that lasts one frame and was not filmed. Texture that `sticks` is new along the flow too."""
+    """Texture that lasts one frame and was not filmed, or noise. Texture that `sticks` is new along the flow too."""
     without_dither = np.minimum(changes.transient, changes.soft_transient / MIN_SOFT_SHARE)
     variance = np.median(windows(without_dither), axis=-1)
     fine_variance = np.median(windows(changes.fine), axis=-1) ** 2
@@ -73,4 +74,7 @@ def _boiling(changes: Changes, speeds: np.ndarray, sticks: np.ndarray) -> Eviden
 
     boils_faintly = (variance > FAINT_BOILING_LEVELS**2 + FAINT_BOILING_SHARE * fine_variance) & ~is_filmed
     where = or_else(is_plain, widespread(boils_faintly & nature.is_solid(changes), changes))
-    return Evidence.of("boiling", levels, where)._replace(levels=levels)
+
+    noise = noise_levels(changes)[:, None, None]
+    levels = np.maximum(levels, noise)
+    return Evidence.of("boiling", levels, where | (noise > 0))._replace(levels=levels)

@@ -12,6 +12,7 @@ import numpy as np
 from vidgen.evaluation.kinds import KINDS, STUTTER_LOSS
 from vidgen.evaluation.report import MAX_HEAT, Finding
 from vidgen.evaluation.severity import severity_of, spoiled_share
+from vidgen.imaging.areas import scaled_box
 from vidgen.metrics.packaging import Packaging
 from vidgen.metrics.steadiness import LINGERING_STEPS
 
@@ -20,6 +21,7 @@ MAX_GAP = 30
 HALF_LOST_WARPING = 0.03
 """Share of the height."""
 _SEEN_WITHOUT_FLOW = ("frozen", "repeated_frames", "blank_frames")
+_BOX_HEAT_CELLS = (36, 64)
 _EVERYWHERE = np.ones((1, 1))
 
 
@@ -138,6 +140,14 @@ def _box_of(heat: np.ndarray, packaging: Packaging) -> list[int]:
     corners = np.array([[columns.min(), rows.min()], [columns.max() + 1, rows.max() + 1]])
     in_picture = corners * packaging.picture_size[::-1] // heat.shape[::-1]
     return [int(side) for side in (in_picture + packaging.corners[:2]).flat]
+
+
+def heat_of_box(box: Sequence[int], size: Sequence[int]) -> list[str]:
+    """Make the `Finding.heat` of a box in a frame of (height, width)."""
+    left, top, right, bottom = box
+    heat = np.zeros(_BOX_HEAT_CELLS, int)
+    heat[scaled_box(np.s_[top:bottom, left:right], size, heat.shape)] = MAX_HEAT
+    return ["".join(map(str, row)) for row in heat]
 
 
 def _lost_frames(kind: str, span: _Span) -> float:

@@ -10,7 +10,7 @@ import numpy as np
 
 from vidgen.evaluation.inputs import Inputs
 from vidgen.evaluation.inspection import Inspector
-from vidgen.evaluation.kinds import KINDS
+from vidgen.evaluation.kinds import KINDS, MELTING
 from vidgen.evaluation.maps import InstanceMaps, LabelMaps
 from vidgen.evaluation.objects.meter import ObjectMeter
 from vidgen.evaluation.options import Options
@@ -72,14 +72,14 @@ class Finder(Meter):
     def _begin(self, first: Frames) -> Inspector:
         options, shape = self._options, first.pixels["output"].shape
         inspector = partial(Inspector, shape, packaging=self._packaging, formula=options.formula)
-        is_labels = options.source is not None and _is_label_map(first.pixels["source"])
+        is_labels = options.source is not None and is_label_map(first.pixels["source"])
         where = options.label_maps
         if where is None and (is_labels or options.labels):
             where = options.source
         self._labels = None if where is None else LabelMaps.open(where, options, self._inputs)
         is_labels |= self._labels is not None and where is options.source
         if self._flow_from == "target" or (self._flow_from and not is_labels):
-            self._reference = inspector(self._rate)
+            self._reference = inspector(self._rate, features=self._features, scores_consistency=False)
         elif where is not None and (self._labels is None or self._labels.camera is None):
             self._notes.append("Motion was not compared: that needs footage, or label maps of a street in a known encoding.")
         if options.compare_fps and (self._inputs.measured_rate or 0) > SAME_RATE_RATIO * options.compare_fps:
@@ -154,6 +154,7 @@ class Finder(Meter):
             num_inspected=output.num_inspected,
             motion_from=self._flow_from if self._reference else "label maps" if has_camera else None,
             identity=self._identity is not None,
+            melting=self._features is not None,
             cuts=output.cuts,
             notes=notes,
             withheld=steadiness.reason,
@@ -230,12 +231,15 @@ def _points(score: Score | None) -> float | None:
 
 def _explains(theirs: Finding, ours: Finding) -> bool:
     """Whether the reference has the same fault, at least half as badly. One with a remedy counts anyway: it is to be removed."""
+    if ours.kind == theirs.kind == MELTING:  # several may happen at once, and each has its own place
+        shares_time = theirs.start < ours.end and ours.start < theirs.end
+        return shares_time and bool((theirs.heat_map() * ours.heat_map()).any())
     overlap = min(theirs.end, ours.end) - max(theirs.start, ours.start)
     is_as_bad = 2 * (theirs.spoiled or 0) >= (ours.spoiled or 0)
     is_alike = theirs.kind == ours.kind and is_as_bad and overlap > SHARED_TIME * (ours.end - ours.start)
     return is_alike and ours.remedy is None
 
 
-def _is_label_map(pixels: np.ndarray) -> bool:
+def is_label_map(pixels: np.ndarray) -> bool:
     """Whether a frame consists of several areas of one color each; a blank one is more likely the start of a fade."""
     return bool(flat_share(pixels) > FLAT_SHARE and np.ptp(pixels, axis=(0, 1)).any())

@@ -12,6 +12,7 @@ import numpy as np
 from vidgen import progress
 from vidgen.evaluation.content import MAX_BROKEN_FRAMES, Blanks, Content
 from vidgen.evaluation.fault_log import FaultLog
+from vidgen.evaluation.melts import melt_findings
 from vidgen.evaluation.report import LATEST_FORMULA, MAX_UNJUDGED, Finding
 from vidgen.evaluation.scanning import scan
 from vidgen.evaluation.severity import SEVERE, graded
@@ -23,6 +24,7 @@ from vidgen.metrics.cells import WINDOW, averaged, length
 from vidgen.metrics.changes import Changes, ChangeTracker
 from vidgen.metrics.consistency import ConsistencyMeter, PatchFeatures, deliberate_cuts
 from vidgen.metrics.dither import remove_ordered_dither
+from vidgen.metrics.melting import MeltFinder
 from vidgen.metrics.packaging import Packaging
 from vidgen.metrics.score import Score
 from vidgen.metrics.steadiness import SteadinessMeter
@@ -50,7 +52,8 @@ class Inspector:
         rate: frames per second, for frames that come without a time.
         names: of the classes of `Expected`.
         packaging: what to leave out of each frame.
-        features: those of DINOv2, to measure the consistency.
+        features: those of DINOv2, to measure the consistency and to find objects that melt.
+        scores_consistency: false to use them only for the latter.
         formula: a key of `report.FORMULA_SETS`.
 
     Attributes:
@@ -69,6 +72,7 @@ class Inspector:
         *,
         packaging: Packaging | None = None,
         features: PatchFeatures | None = None,
+        scores_consistency: bool = True,
         formula: int = LATEST_FORMULA,
     ) -> None:
         self._allows_for_motion = allows = formula >= FIRST_FORMULA_FOR_FAST_MOTION
@@ -85,7 +89,8 @@ class Inspector:
         self._blanks = Blanks(self.faults)
         self._meter = SteadinessMeter(allows_for_motion=allows)
         self._consistency: ConsistencyMeter | None = None
-        if features is not None:
+        self._melts = None if features is None else MeltFinder(features)
+        if features is not None and scores_consistency:
             self._consistency = ConsistencyMeter(features, self.tracker.size, rate, self.tracker.covered, allows_for_motion=allows)
         self._is_apart = array("b")  # for each frame: whether it has little in common with the one before it
         self._are_lost = array("b")  # for each step that is no repeat: whether the flow cannot follow it
@@ -122,6 +127,9 @@ class Inspector:
         self._previous = changes
         if self._consistency is not None:
             self._consistency.add(self._frame, self.times[-1], pixels, changes, self.tracker.flow)
+        if self._melts is not None:  # cartoons and screens change on the spot by design
+            is_judged = not (self._is_apart[-1] or detectors.is_drawing(changes))
+            self._melts.add(self._frame, pixels, self.tracker.flow, is_judged=is_judged)
         if self._identity is not None and (change := self._identity.step(pixels, self._frame - self._shots.start)) is not None:
             self._note_change("identity_change", self._frame - change.num_frames, self._frame, change.heat)
         return changes
@@ -138,7 +146,8 @@ class Inspector:
         if self._consistency is not None:
             for morphing in self._consistency.morphings(deliberate_cuts(self.cuts, self.times)):
                 self._note_change("morphing", *morphing)
-        return self.faults.findings(self.times, self.packaging, self.unjudged())
+        melts = [] if self._melts is None else melt_findings(self._melts.finish(), self.times, self.packaging)
+        return [*self.faults.findings(self.times, self.packaging, self.unjudged()), *melts]
 
     def unjudged(self) -> np.ndarray:
         """Find the frames around which most overlap too little to tell a fault from what was filmed; bool [T]."""

@@ -18,7 +18,7 @@ class FaultKind(NamedTuple):
         min_frames: that must have it. A state that is brief is chance, and one jump of the look is a lamp.
         remedy: the command that mends it.
         is_event: whether it takes one frame, and disturbs for longer.
-        lowers_steadiness: false if that score hardly notices it.
+        apart: what the verdict says about a fault that the steadiness hardly notices.
     """
 
     title: str
@@ -28,7 +28,12 @@ class FaultKind(NamedTuple):
     min_frames: int = 6
     remedy: str | None = None
     is_event: bool = False
-    lowers_steadiness: bool = True
+    apart: str | None = None
+
+    @property
+    def lowers_steadiness(self) -> bool:
+        """Whether that score notices it."""
+        return self.apart is None
 
 
 def _half_at(half: float) -> Callable[[float], float]:
@@ -52,7 +57,11 @@ def _not_followed(share: float) -> float:
 STUTTER_LOSS = 0.5
 """Of a frame, which is lost if it is repeated or left out; one of a freeze is lost whole."""
 _LEVELS = "levels of 255"
+_WRONG_MOTION = "the motion is wrong"
+_DRIFT = "the look drifts"
+_CHANGING_OBJECTS = "objects change"
 OBJECT_CHANGE = "object_change"
+MELTING = "melting"
 KINDS = {
     "brightness_flicker": FaultKind(
         "flicker", "Brightness flickers {where} by {amount:.1f} levels of 255", _LEVELS, _half_at(4), remedy="deflicker"
@@ -65,7 +74,7 @@ KINDS = {
         "Light and dark bands roll {where}: they change its brightness by {amount:.1%} in each frame",
         "share of the brightness",
         _half_at(0.04),
-        lowers_steadiness=False,
+        apart="bands roll through it",
     ),
     "boiling": FaultKind(
         "boiling texture",
@@ -82,28 +91,28 @@ KINDS = {
         "Texture {where} stays in place while the scene moves: it follows {amount:.0%} of the motion",
         "share of the expected motion",
         _not_followed,
-        lowers_steadiness=False,
+        apart=_WRONG_MOTION,
     ),
     "wrong_motion": FaultKind(
         "wrong motion",
         "Motion {where} is off by {amount:.0%} of the expected motion",
         "share of the expected motion",
         _half_at(1),
-        lowers_steadiness=False,
+        apart=_WRONG_MOTION,
     ),
     "still_ground": FaultKind(
         "still ground",
         "The road or ground {where} stays in place while the camera travels: it follows about {amount:.0%} of the motion",
         "share of the expected motion",
         _not_followed,
-        lowers_steadiness=False,
+        apart=_WRONG_MOTION,
     ),
     "sliding": FaultKind(
         "sliding texture",
         "Texture {where} does not move with the outlines of the label maps: it follows {amount:.0%} of their motion",
         "share of the expected motion",
         _not_followed,
-        lowers_steadiness=False,
+        apart=_WRONG_MOTION,
     ),
     "warping": FaultKind(
         "warping", "Shapes wobble like jelly {where}, by {amount:.1%} of the height", "share of the height", _half_at(0.01)
@@ -152,21 +161,28 @@ KINDS = {
         "The image blurs over time: it loses {amount:.0%} of its detail",
         "share",
         _growing(0.5),
-        lowers_steadiness=False,
+        apart=_DRIFT,
     ),
     "color_drift": FaultKind(
-        "color drift", "Color drifts over time by {amount:.0f} levels of 255", _LEVELS, _growing(16), lowers_steadiness=False
+        "color drift", "Color drifts over time by {amount:.0f} levels of 255", _LEVELS, _growing(16), apart=_DRIFT
     ),
     "morphing": FaultKind(
         "morphing",
         "Something {where} melts or turns into something else",
         "cosine distance",
         _always(1),
-        lowers_steadiness=False,
+        apart=_CHANGING_OBJECTS,
         min_frames=1,
     ),
-    OBJECT_CHANGE: FaultKind("changing object", "{object} changes {how}", "CIELAB", _half_at(5), lowers_steadiness=False),
+    MELTING: FaultKind(
+        "melting object",
+        "An object {where} melts, pops or turns into something else",
+        "cosine distance",
+        _always(1),
+        apart=_CHANGING_OBJECTS,
+    ),
+    OBJECT_CHANGE: FaultKind("changing object", "{object} changes {how}", "CIELAB", _half_at(5), apart=_CHANGING_OBJECTS),
     "identity_change": FaultKind(
-        "identity change", "The subject {where} turns into something else", "cosine distance", _always(1), lowers_steadiness=False
+        "identity change", "The subject {where} turns into something else", "cosine distance", _always(1), apart=_CHANGING_OBJECTS
     ),
 }

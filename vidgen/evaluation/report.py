@@ -211,6 +211,7 @@ class Inspection(_Part):
     num_inspected: NonNegativeInt = Field(description="frames with texture, in shots that are long enough")
     motion_from: str | None = Field(description="what gave the expected motion: source, target or label maps")
     identity: bool = Field(description="whether the identity of the subject was checked")
+    melting: bool = Field(default=False, description="whether objects that melt were looked for, which needs DINOv2")
     cuts: list[int] = Field(description="frames at which the video itself changes scene")
     notes: list[str]
     withheld: str | None = Field(default=None, description="why there is no steadiness")
@@ -490,7 +491,7 @@ class Report(_Part):
             return "\n".join(lines)
         if self.provenance.protocol is not None and "warp_error@1" not in self.metrics:  # the verdict is about that score
             return "\n".join([*lines, *notes])
-        doubt = f"but it is not steady: {self.list_findings()}" if self.findings else "nothing speaks against it"
+        doubt = f"but it has findings: {self.list_findings()}" if self.findings else "nothing speaks against it"
         verdict = [f"not ranked: {reason}" for reason in self.reasons] or [f"may be ranked: {doubt}"]
         return "\n".join([*lines, "", *verdict, *notes])
 

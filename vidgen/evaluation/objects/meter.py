@@ -9,6 +9,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
+from vidgen.evaluation.fault_log import heat_of_box
 from vidgen.evaluation.inspection import Inspector
 from vidgen.evaluation.kinds import KINDS, OBJECT_CHANGE
 from vidgen.evaluation.objects.changes import MIN_AREA, NUM_LASTING, Change, find_changes
@@ -16,9 +17,8 @@ from vidgen.evaluation.objects.color_names import color_name
 from vidgen.evaluation.objects.following import Follower
 from vidgen.evaluation.objects.regions import find_regions
 from vidgen.evaluation.objects.views import View, Viewer
-from vidgen.evaluation.report import MAX_HEAT, Crop, Finding, FollowedObject
+from vidgen.evaluation.report import Crop, Finding, FollowedObject
 from vidgen.evaluation.severity import severity_of, spoiled_share
-from vidgen.imaging.areas import scaled_box
 from vidgen.imaging.motion import resized_flow
 
 ENLARGEMENT = 2
@@ -26,7 +26,6 @@ ENLARGEMENT = 2
 MAX_VIEWS = 240
 """Of an object, which are judged together. The later half is judged again with the next ones."""
 CROPS_PER_LOOK = 4
-_HEAT_CELLS = (36, 64)
 
 
 class _Seen(NamedTuple):
@@ -164,7 +163,7 @@ class ObjectMeter:
             label=one.label,
             amount=round(seen.change.amount, 3),
             unit=kind.unit,
-            heat=_heat_of(now.box, packaging.size),
+            heat=heat_of_box(now.box, packaging.size),
             object_id=identity,
             colors=colors if len(set(colors)) == 2 else None,
             crops=crops,
@@ -183,10 +182,3 @@ def _seen(change: Change, views: View) -> _Seen:
     left, top, right, bottom = boxes[change.middle]
     area = min(views.area[change.middle], (right - left) * (bottom - top))
     return _Seen(change, views.frame[old + new].tolist(), boxes[old + new], len(old), float(area))
-
-
-def _heat_of(box: Sequence[int], size: Sequence[int]) -> list[str]:
-    left, top, right, bottom = box
-    heat = np.zeros(_HEAT_CELLS, int)
-    heat[scaled_box(np.s_[top:bottom, left:right], size, heat.shape)] = MAX_HEAT
-    return ["".join(map(str, row)) for row in heat]

@@ -11,7 +11,7 @@ from vidgen.metrics.detectors.evidence import WIDE_AREA, Evidence
 from vidgen.metrics.detectors.expected_motion import motion
 from vidgen.metrics.detectors.flickering import flicker
 from vidgen.metrics.detectors.jumping import jumps
-from vidgen.metrics.detectors.repeats import is_drawn, is_in_motion, is_repeated
+from vidgen.metrics.detectors.repeats import is_drawing, is_drawn, is_in_motion, is_repeated
 from vidgen.metrics.detectors.settling import unsettled_end, unsettled_start
 from vidgen.metrics.detectors.shots import is_blank, is_cut, is_lost, is_sudden, keeps_layout, overlaps_little
 from vidgen.metrics.detectors.still_ground import ground
@@ -28,6 +28,7 @@ __all__ = [
     "has_texture",
     "is_blank",
     "is_cut",
+    "is_drawing",
     "is_drawn",
     "is_in_motion",
     "is_lost",

@@ -29,9 +29,17 @@ def test_nothing_is_severe_beside_a_high_score():
         return answer(report.model_copy(update={"steadiness": 97.0, "findings": graded([finding], 97)}))
 
     assert lines(flicker)[0].startswith("Mostly steady")
-    _, drift, remark = lines(flicker.model_copy(update={"kind": "color_drift"}))
+    verdict, drift, remark, _ = lines(flicker.model_copy(update={"kind": "color_drift"}))
+    assert verdict.startswith("Little flicker, but the look drifts: 1 finding")
     assert "(moderate;" in drift
-    assert remark == "Steadiness does not count the color drift."
+    assert remark == "Steadiness rates flicker and stutter, and hardly counts the color drift."
+
+
+def test_slight_findings_do_not_add_up_to_a_verdict_that_the_score_denies():
+    report = inspect(corrupt.tint(pan(8), 10))
+    report = report.model_copy(update={"steadiness": 96.0, "findings": graded(report.findings[:1] * 3, 96)})
+    assert answer(report)[0].startswith("Mostly steady: 3 findings")
+    assert answer(report)[-1] == "Objects were not checked, since DINOv2 has not been downloaded."
 
 
 def test_a_low_score_without_a_finding_has_its_reason():

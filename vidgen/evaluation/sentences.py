@@ -9,7 +9,7 @@ import numpy as np
 from vidgen.errors import printable
 from vidgen.evaluation.kinds import KINDS, OBJECT_CHANGE
 from vidgen.evaluation.report import STEADINESS, Finding, Inspection, Report
-from vidgen.evaluation.severity import are_slight, is_low
+from vidgen.evaluation.severity import MODERATE, are_slight, counts_in_steadiness, is_low, is_noise
 from vidgen.evaluation.standings import Standings, short_names
 from vidgen.system.platforms import quoted
 
@@ -19,6 +19,7 @@ _BLURRED_SHARE = 0.8
 _WIDE_AREA, _WIDE_DEVIATION = 0.6, 0.22
 """Shares of the frame and of its sides, from which a fault is all over it. An even spread has a deviation of 0.29."""
 _PLACES = (("top left", "top", "top right"), ("left", "center", "right"), ("bottom left", "bottom", "bottom right"))
+_LOW_CONSISTENCY = "things do not keep their look"
 _ESTIMATED = "was only compared with vidgen's own estimate of the camera"
 _OUTLINES_UNCHECKED = f"the motion, which {_ESTIMATED}, since too few outlines move"
 _BETWEEN_OUTLINES_UNCHECKED = f"motion that the labels do not show, such as the speed of the road, which {_ESTIMATED}"
@@ -31,22 +32,32 @@ def answer(report: Report) -> list[str]:
         return []
     groups = report.grouped_findings()
     closing = [standings_of(report).conclusion()] if report.compared else []
-    room = MAX_LINES - 1 - len(closing)
+    limits = caveats(report)
+    room = MAX_LINES - 1 - len(limits) - len(closing)
     lines = [sentence(group[0], len(group) - 1) for group in groups]
     if len(lines) > room:
         lines[room - 1 :] = [f"Also: {', '.join(group[0].title for group in groups[room - 1 :])}."]
     remarks = [f"Note: {remark}." for remark in report.verdict.remarks]
-    lines += [*_beyond_the_score(report), *inspection.notes, *_against_reference(report, inspection), *remarks]
+    lines += [*inspection.notes, *_against_reference(report, inspection), *remarks]
     if report.steadiness is not None and not inspection.has_color:
         lines.append("It has no color, so only brightness and texture count.")
     unchecked = [] if inspection.motion_from or report.provenance.source else ["motion against a source"]
     if inspection.motion_from == "label maps":
         unchecked += [_OUTLINES_UNCHECKED if inspection.outlines_followed is None else _BETWEEN_OUTLINES_UNCHECKED]
-    unchecked += [] if inspection.identity or report.objects or report.consistency is not None else ["the identity of the subject"]
     if unchecked and report.is_judged and not groups:
         lines.append(f"Not checked: {'; '.join(unchecked)}.")
     lines += _kept_looks(report)
-    return [_conclusion(report, inspection), *lines[:room], *closing]
+    return [_conclusion(report, inspection), *lines[:room], *limits, *closing]
+
+
+def caveats(report: Report) -> list[str]:
+    """Say what the scores leave out of the findings, and whether objects were left unchecked."""
+    lines = _beyond_the_score(report)
+    inspection = report.inspection
+    if inspection is not None and not inspection.melting and report.is_judged:
+        unchecked = "Objects were not checked for melting" if report.objects or inspection.identity else "Objects were not checked"
+        lines.append(unchecked + (", since DINOv2 has not been downloaded." if inspection.lacks_network else "."))
+    return lines
 
 
 def remedy(report: Report, video: str) -> list[str]:
@@ -105,15 +116,35 @@ def _conclusion(report: Report, inspection: Inspection) -> str:
         score += _score("Consistency", report.consistency, inspection.consistency_cause)
     elif inspection.consistency_withheld and report.steadiness is not None:
         score += f" No consistency score, since {inspection.consistency_withheld}."
-    scores_low = is_low(report.steadiness) or is_low(report.consistency)
     if report.findings:
-        is_mostly_steady = report.is_judged and not scores_low and are_slight(report.findings)
-        return f"{'Mostly' if is_mostly_steady else 'Not'} steady: {_counted(len(report.findings), 'finding')} in {length}.{score}"
+        return f"{_verdict_on_findings(report)}: {_counted(len(report.findings), 'finding')} in {length}.{score}"
     if not report.is_judged:
         return f"Cannot tell from {length}.{score}"
-    if scores_low:
+    if is_low(report.steadiness):
         return f"Restless, although no single fault stands out in {length}.{score}"
+    if is_low(report.consistency):
+        return f"Little flicker, but {_LOW_CONSISTENCY} in {length}.{score}"
     return f"Steady: no flicker, boiling or sticking texture, stutter, popping or drift found in {length}.{score}"
+
+
+def _verdict_on_findings(report: Report) -> str:
+    """Call a video not steady only if its steadiness agrees. Faults that this score leaves out are named instead."""
+    steadiness = report.steadiness
+    if steadiness is None or is_low(steadiness):
+        return "Mostly steady" if report.is_judged and steadiness is None and are_slight(report.findings) else "Not steady"
+    counted = list(filter(counts_in_steadiness, report.findings))
+    if steadiness <= 100 * (1 - MODERATE) and not are_slight(counted):
+        return "Not steady"
+    others = ["it is noisy" if is_noise(each) else KINDS[each.kind].apart for each in _uncounted(report)]
+    if not others and is_low(report.consistency):
+        others = [_LOW_CONSISTENCY]
+    return f"Little flicker, but {' and '.join(dict.fromkeys(filter(None, others)))}" if others else "Mostly steady"
+
+
+def _uncounted(report: Report) -> list[Finding]:
+    """List the findings that the steadiness leaves out, unless they are slight even together."""
+    findings = [each for each in report.findings if each.kind in KINDS and not counts_in_steadiness(each)]
+    return [] if are_slight(findings) else findings
 
 
 def _score(name: str, points: float, cause: str | None) -> str:
@@ -122,10 +153,13 @@ def _score(name: str, points: float, cause: str | None) -> str:
 
 def _beyond_the_score(report: Report) -> list[str]:
     """Explain a high steadiness beside findings that are more than slight."""
-    uncounted = [each for each in report.findings if each.kind in KINDS and not KINDS[each.kind].lowers_steadiness]
-    if report.steadiness is None or is_low(report.steadiness) or are_slight(uncounted):
+    titles = dict.fromkeys("noise" if is_noise(each) else KINDS[each.kind].title for each in _uncounted(report))
+    if report.steadiness is None or is_low(report.steadiness) or not titles:
         return []
-    return [f"Steadiness does not count the {' or the '.join(dict.fromkeys(KINDS[each.kind].title for each in uncounted))}."]
+    text = f"Steadiness rates flicker and stutter, and hardly counts the {' or the '.join(titles)}."
+    if report.consistency is not None and not is_low(report.consistency):
+        text += " Consistency rates how things keep their look, on average over the whole video."
+    return [text]
 
 
 def _against_reference(report: Report, inspection: Inspection) -> list[str]:

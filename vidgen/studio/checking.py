@@ -7,15 +7,18 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
-from fastapi import FastAPI
-from pydantic import Field
+from fastapi import FastAPI, Response
+from pydantic import Field, NonNegativeInt
 
 from vidgen import progress
 from vidgen.errors import InputError
 from vidgen.evaluation import answer, evaluate
-from vidgen.evaluation.report import FORMULAS, Finding, Report, read_reports
-from vidgen.evaluation.sentences import sentence
+from vidgen.evaluation.report import FORMULAS, Crop, Finding, Report, read_reports
+from vidgen.evaluation.sentences import caveats, sentence
 from vidgen.evaluation.standings import Standings
+from vidgen.media.images import encode_jpeg
+from vidgen.pages.findings import cut_out
+from vidgen.pages.templates import JPEG_QUALITY
 from vidgen.studio.edits import Document
 from vidgen.studio.jobs import Job
 from vidgen.studio.projects import Project
@@ -50,6 +53,22 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         conclusion = Standings(dict(zip(titles, reports.values(), strict=True))).conclusion()
         command = shell_line(["evaluate", *(reels[reel].path for reel in reports)])
         return {"videos": videos, "ranking": {"conclusion": conclusion, "command": command}}
+
+    @app.get("/api/projects/{name}/checks/{video}/crop")
+    def read_crop(
+        name: str,
+        video: str,
+        frame: NonNegativeInt,
+        left: NonNegativeInt,
+        top: NonNegativeInt,
+        right: NonNegativeInt,
+        bottom: NonNegativeInt,
+    ) -> Response:
+        """A box of a frame with some room around it, as the `crops` of a finding name it."""
+        reel = _footage(studio.projects.get(name), video)
+        pixels = studio.clip(reel.path, reel.kind, reader="thumbnails").frame(frame)
+        crop = cut_out(pixels, Crop(frame=frame, time=0.0, box=[left, top, right, bottom]))
+        return Response(encode_jpeg(crop, JPEG_QUALITY), media_type="image/jpeg")
 
     @app.post("/api/projects/{name}/checks")
     def check(name: str, body: Videos) -> dict[str, Any]:
@@ -121,7 +140,7 @@ def _described(report: Report, reel: Reel, label_maps: Path | None) -> dict[str,
     return {
         "steadiness": report.steadiness,
         "conclusion": conclusion,
-        "notes": [] if report.findings else details,
+        "notes": caveats(report) if report.findings else details,
         "findings": [_finding(finding) for finding in sorted(report.findings, key=lambda finding: finding.start)],
         "command": shell_line(["evaluate", reel.path, *(option("source", label_maps) if label_maps else ())]),
     }
@@ -134,4 +153,5 @@ def _finding(finding: Finding) -> dict[str, Any]:
     height, width = heat.shape
     place = [columns.min() / width, rows.min() / height, (columns.max() + 1) / width, (rows.max() + 1) / height]
     fields = finding.model_dump(include={"kind", "severity", "start", "end", "worst_frame", "remedy"})
+    fields["crops"] = [crop.model_dump() for crop in finding.crops or ()]
     return {**fields, "title": finding.title, "sentence": sentence(finding), "place": [float(side) for side in place]}

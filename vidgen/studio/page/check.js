@@ -27,10 +27,19 @@ async function spot(finding) {
   await seek(finding.worst_frame);
 }
 
+// Consecutive views of the object that a finding is about.
+function strip({ crops }) {
+  const image = ({ frame, box: [left, top, right, bottom] }) => {
+    const query = new URLSearchParams({ frame, left, top, right, bottom });
+    return make("img", { src: route(`checks/${chosen.id}/crop?${query}`), alt: `Frame ${frame}`, loading: "lazy" });
+  };
+  return crops.length ? [make("span", { className: "crops" }, ...crops.map(image))] : [];
+}
+
 function showFindings() {
   const { findings = [], notes = [] } = checkOf(chosen.id) ?? {};
   const entry = (finding) => {
-    const text = make("span", {}, capitalized(finding.title), make("p", {}, finding.sentence));
+    const text = make("span", {}, capitalized(finding.title), make("p", {}, finding.sentence), ...strip(finding));
     return make("button", { ariaPressed: finding === spotted, onclick: () => spot(finding) }, make("i", { className: finding.severity }), text);
   };
   $("findings").replaceChildren(...findings.map(entry));

@@ -97,9 +97,9 @@ class Evaluate(ClipTask):
     table: Annotated[bool, Option(several="never")] = False
     """Print all scores after the answer."""
     consistency: bool | None = None
-    """Measure whether objects keep their identity; downloads DINOv2 once.  [default: if it is on this machine]"""
+    """Measure whether objects keep their look, and find those that melt; downloads DINOv2 once.  [default: if it is on this machine]"""
     rank_by: Literal["steadiness", "consistency"] = "steadiness"
-    """Rank several videos by this score."""
+    """Rank several videos by this score. For clips of one generator, consistency agrees better with people."""
     formula: Annotated[int, pydantic.Field(ge=2, le=3), Option("2|3")] = 3
     """Version of the steadiness and its companion scores; 2 compares with earlier reports, but punishes fast motion."""
     identity: bool = False
@@ -115,7 +115,7 @@ class Evaluate(ClipTask):
     protocol: ProtocolName | None = None
     """Measure as a paper does: full-size PSNR and SSIM, Lai's warping error, TecoGAN's tOF and tLP, VBench, or vid2vid's FID."""
     flow: Annotated[str, Option("ENGINE")] = "dis"
-    """Optical flow engine."""
+    """Optical flow engine. For label maps, dis runs as dis-fast, unless metrics are chosen or gated."""
     flow_weights: Path | None = None
     """Weights file of the flow engine, if it needs one."""
     flow_from: Literal["auto", "source", "target"] = "auto"
@@ -402,7 +402,7 @@ class Evaluate(ClipTask):
 
         reports = [result] if isinstance(result, Report) else result.reports.values()
         if any(report.inspection and report.inspection.lacks_network for report in reports):
-            log.info("To measure consistency too, add --consistency; it downloads DINOv2 (88 MB) once.")
+            log.info("To check objects and measure consistency, add --consistency; it downloads DINOv2 (88 MB) once.")
         if not isinstance(result, Report):
             tables = [f"\n{printable(name)}\n{report.table(with_verdict=False)}" for name, report in result.reports.items()]
             tables += [f"\n{line}" for line in result.lines_of_means()]

@@ -97,7 +97,7 @@ class Evaluate(ClipTask):
     table: Annotated[bool, Option(several="never")] = False
     """Print all scores after the answer."""
     consistency: bool | None = None
-    """Measure whether objects keep their look, and find those that melt; downloads DINOv2 once.  [default: if it is on this machine]"""
+    """Score consistency, and find objects that melt; downloads DINOv2 once.  [default: if it is on this machine]"""
     rank_by: Literal["steadiness", "consistency"] = "steadiness"
     """Rank several videos by this score. For clips of one generator, consistency agrees better with people."""
     formula: Annotated[int, pydantic.Field(ge=2, le=3), Option("2|3")] = 3

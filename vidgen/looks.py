@@ -14,6 +14,9 @@ import numpy as np
 
 import vidgen
 from vidgen import durable, progress
+from vidgen.data.photo_sets.files import Name
+from vidgen.data.photo_sets.looks import Look, look_of_pixels
+from vidgen.data.photo_sets.roles import role_by_name
 from vidgen.errors import CheckpointError, ConfigError, InputError, OutputError
 from vidgen.imaging.conditions import resize_image
 from vidgen.imaging.masks import grown
@@ -63,18 +66,39 @@ def street_like(footage: Footage, *, model: Model | None = None) -> StreetModel:
         model: the street model whose generator is used; by default the included one.
 
     Raises:
-        InputError: some footage cannot be read, or shows no street.
+        InputError: some footage cannot be read, or none of it shows a street.
         ConfigError: the model is no street model.
         CheckpointError: DINOv2 is not on this machine, and cannot be downloaded.
     """
     model = street_model(model, "like")
     assert model.table is not None
     given = [footage] if isinstance(footage, str | Path) else footage
-    clips = [clip for where in given for clip in list_sources(where)]
+    clips = [clip for where in given for clip in footage_clips(where)]
     if not clips:
         raise InputError("`like`: needs a driving video or photos of streets, but got none")
     name = ", ".join(map(paths.display, given))
     return model.with_library(_cached_library(clips, model.table, name))
+
+
+def footage_clips(where: str | Path) -> list[Path]:
+    """List the clips at a place. If it is a data set, its label maps, instance maps and depth maps are left out."""
+    clips = list_sources(where)
+    folder = Path(where).expanduser()
+    named = [clip for clip in clips if folder in clip.parents and role_by_name(Name(*clip.relative_to(folder).parts)) == "map"]
+    maps = [clip for clip in named if not _starts_in_color(clip)]
+    if not maps or maps == clips:
+        return clips
+    log.info(
+        "%s: these hold maps, and are not used as footage: %s", paths.display(where), paths.few(list(map(paths.display, maps)))
+    )
+    return [clip for clip in clips if clip not in maps]
+
+
+def _starts_in_color(clip: Path) -> bool:
+    try:
+        return look_of_pixels(open_source(clip).read(0, 1)[0].pixels) == Look.COLOR
+    except InputError:  # ids or floats that are no image
+        return False
 
 
 def street_model(model: Model | None, option: str) -> StreetModel:
@@ -148,15 +172,20 @@ def _photos(clips: list[Path], table: LabelTable) -> Iterator[Photo]:
     chosen = spread_over(clips, _MAX_STILLS)
     stills = [(clip, _stills(clip, min(_STILLS_PER_CLIP, _MAX_STILLS // len(chosen)))) for clip in chosen]
     labeler, classes = street.StreetLabeler(), _usable_classes(street.TABLE, table)
+    without_street = []
     for clip, images_of_clip in stills:
         name = paths.display(clip)
         looked_at = progress.follow(images_of_clip, f"looking at {name}", len(images_of_clip))
         labeled = [(image, labeler.still(image)) for image in looked_at]
         streets = [(image, labels) for image, labels in labeled if street.shows_street(labels)]
         if not streets:
-            raise InputError(f"{name}: shows no street; expected a road ahead, as seen from a vehicle")
+            without_street.append(name)
         for _, of_one_camera in itertools.groupby(streets, key=lambda pair: pair[0].shape):
             yield from leveled(_usable_parts(list(of_one_camera), classes), roles_of(table.names))
+    if len(without_street) == len(stills):
+        raise InputError(f"{paths.few(without_street)}: shows no street; expected a road ahead, as seen from a vehicle")
+    for name in without_street:
+        log.warning("%s: shows no street, and is left out", name)
 
 
 def _usable_parts(stills: list[tuple[np.ndarray, StreetLabels]], classes: np.ndarray) -> list[Photo]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 from pathlib import Path
 
 import cv2
@@ -160,6 +161,21 @@ def test_a_changed_photo_or_a_damaged_cache_is_labeled_again(included, red_photo
     assert len(vidgen.street_like(red_photos, model=included).library.file.photos) == 2
     (red_photos / "1.png").unlink()
     assert len(vidgen.street_like(red_photos, model=included).library.file.photos) == 1
+
+
+def test_the_maps_of_a_data_set_are_not_taken_for_its_footage(included, red_photos, tmp_path):
+    shutil.copytree(red_photos, tmp_path / "set/images")
+    shutil.copytree(red_photos, tmp_path / "set/normal")
+    images.write_png(tmp_path / "set/labels/0.png", maps()[0])
+    images.write_png(tmp_path / "set/instances/0.png", maps()[0] * np.uint16(1000))
+    _Labeler.num_stills = 0
+    assert len(vidgen.street_like(tmp_path / "set", model=included).library.file.photos) == _Labeler.num_stills == 4
+
+
+def test_one_clip_without_a_street_does_not_spoil_the_others(included, red_photos, tmp_path, caplog):
+    images.write_png(tmp_path / "garage.png", np.zeros((144, 240, 3), np.uint8))
+    assert len(vidgen.street_like([red_photos, tmp_path / "garage.png"], model=included).library.file.photos) == 2
+    assert "garage.png: shows no street, and is left out" in caplog.text
 
 
 def test_a_full_cache_spares_a_look_that_is_being_written(included, red_photos, monkeypatch):

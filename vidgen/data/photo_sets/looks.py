@@ -51,6 +51,11 @@ def look_of(file: Path) -> Look:
         pixels = images.read_image(file)
     except InputError:
         return Look.FLAT if holds_numbers else Look.COLOR
+    return look_of_pixels(pixels, holds_numbers=holds_numbers)
+
+
+def look_of_pixels(pixels: np.ndarray, *, holds_numbers: bool = False) -> Look:
+    """Judge uint8 [H,W,3]. `holds_numbers` says that its file has one channel of other than 8 bits."""
     if not is_shaded(pixels) and flat_share(pixels[within_bars(pixels.max(axis=2))]) > _MIN_FLAT_SHARE:
         return Look.FLAT
     if np.any(pixels != pixels[..., :1]):

@@ -25,7 +25,8 @@ Role = Literal["photo", "map"]
 _WORD = re.compile(r"[A-Z]?[a-z]+|[A-Z]+(?![a-z])")
 _PHOTO_WORDS = re.compile(r"(jpeg|left|right)?(image|img|photo|picture|frame)s?|rgb")
 _MAP_WORDS = re.compile(
-    r"(depth|disparity|label|mask|seg|segmentation|semseg|semantic|instance|normal|color|tri|heat)maps?|annot(ation)?s?|anns?"
+    r"(depth|disparity|label|mask|seg|segmentation|semseg|semantic|instance|normal|color|tri|heat)maps?|anns?"
+    r"|(train|val|test)?annot(ation)?s?"
     r"|depths?|disp|disparity|disparities|masks?|labels?|labelids|segs?|segmentations?|semseg|semantics?|inst|instances?|panoptic"
     r"|gt|gtfine|gtcoarse|groundtruth|truth|mattes?|occlusions?|normals|lidar|velodyne|conditioning"
 )

@@ -90,3 +90,14 @@ def test_a_box_around_two_paths_shrinks_only_to_a_face_that_must_be_its_own(seen
     track = BoxTrack(ends, {5: np.array([0, 0, 100, 100])})
     tighten([track], 5, [FrameDetection("face", 5, 0.5, box) for box in seen])
     assert tuple(track.boxes[5]) == expected
+
+
+@pytest.mark.parametrize(("has_left", "covered"), [(True, [1]), (False, [0, 1, 2])])
+def test_a_box_crosses_a_jump_only_with_its_face(has_left, covered):
+    pictures = [texture(seed, *SIZE) for seed in (2, 3, 4)]
+    for picture in pictures[1:2] if has_left else pictures:
+        picture[30:78, 90:138] = texture(1, 48, 48)
+    tracker = BoxTracker(iter(pictures), 0, jumps={1, 2})
+    for index in range(3):
+        tracker.update(index, [FrameDetection("face", 1, 0.5, (100, 40, 128, 68))] if index == 1 else [])
+    assert [sorted(track.boxes) for track in tracker.tracks] == [covered]

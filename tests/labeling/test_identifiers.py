@@ -11,6 +11,8 @@ from tests.labeling.test_objects import TABLE
 from tests.labeling.test_words import KINDS, ColorDetector, boxes, film
 from tests.single_image.moving_scenes import texture
 from vidgen.errors import InputError
+from vidgen.labeling.detections import FrameDetection
+from vidgen.labeling.identifier_search import _may_be_face
 from vidgen.labeling.identifiers import FACE, PLATE
 from vidgen.labeling.jumps import jumps_in
 from vidgen.labeling.words import Query, parse_queries
@@ -105,6 +107,12 @@ def test_a_head_that_is_turned_away_is_covered_instead_of_the_back(person, monke
     mask = covered(vidgen.edit("clip.mkv", blur="faces"))
     assert mask[10:34, 200:222].all()
     assert not mask[:, 230:].any()
+
+
+def test_a_faint_face_around_the_shoulders_gives_way_to_the_head():
+    person, shoulders = FrameDetection("person", 0, 0.4, (0, 0, 120, 210)), FrameDetection("face", 0, 0.03, (5, 9, 58, 70))
+    assert _may_be_face(shoulders, person, [FrameDetection("head", 0, 0.06, (5, 5, 60, 70))])
+    assert not _may_be_face(shoulders, person, [FrameDetection("head", 0, 0.06, (4, 0, 31, 23))])
 
 
 def test_a_head_at_the_hips_of_an_upright_person_is_someone_elses(monkeypatch):

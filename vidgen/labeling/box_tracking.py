@@ -1,7 +1,8 @@
 """Tracks boxes between keyframes, the frames on which the detector runs, without a network.
 
 Boxes follow the optical flow forward from one keyframe, and backward from the next. Two paths that meet are one object,
-and are blended. A path that meets none is kept too, since the detector may have missed its object.
+and are blended. A path that meets none is kept too, since the detector may have missed its object. It ends at a jump,
+as in a time lapse, after which its box shows something else.
 Boxes are (left, top, right, bottom).
 
 Source: Kalal et al., "Forward-Backward Error: Automatic Detection of Tracking Failures", ICPR 2010 (Median Flow).
@@ -11,7 +12,7 @@ from __future__ import annotations
 
 import itertools
 from collections import deque
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 
 import cv2
@@ -33,6 +34,8 @@ _REACH_PIXELS = 32
 _WINDOW_PIXELS, _PYRAMID_LEVELS = 11, 2
 _MAX_ERROR_PIXELS = 2
 """Of a point that is followed into the next patch and back."""
+_MIN_LIKENESS = 0.5
+"""The correlation of a box's pixels in two frames, below which they show different things."""
 _GRID = np.array(list(itertools.product(np.linspace(-0.3, 0.3, 5), repeat=2)))
 """The points that are followed, from the center of a box, in its width and height."""
 
@@ -56,10 +59,12 @@ class BoxTracker:
     Args:
         frames: those of the scene, uint8 [H,W,3].
         start: the index of the first.
+        jumps: the frames that do not follow from the one before. The detector has to see them, and that one too.
     """
 
-    def __init__(self, frames: Iterator[np.ndarray], start: int) -> None:
+    def __init__(self, frames: Iterator[np.ndarray], start: int, jumps: Collection[int] = ()) -> None:
         self.tracks: list[BoxTrack] = []
+        self._jumps = jumps
         self._frames = enumerate(frames, start)
         self._grays: dict[int, np.ndarray] = {}
         self._keyframes = deque([start], maxlen=_PATIENCE_KEYFRAMES)
@@ -75,22 +80,35 @@ class BoxTracker:
         matches = associate(np.max(ious, axis=0), _MIN_IOU)
 
         for place in matches.lost:
-            self._active[place].boxes.update(zip(between, forward[place], strict=True))
+            self._active[place].boxes.update(self._until_lost(forward[place], between))
         for one, path, match in zip(detections, backward, matches.previous, strict=True):
-            track = self._start_track(path[0]) if match is None else self._active[match]
-            track.boxes.update(zip(between, path if match is None else _blend(forward[match], path), strict=True))
-            track.detections.append(one)
+            if match is None:
+                self._start_track(self._until_lost(path[::-1], between[::-1])).detections.append(one)
+            else:
+                self._active[match].boxes.update(zip(between, _blend(forward[match], path), strict=True))
+                self._active[match].detections.append(one)
 
         self._keyframes.append(index)
-        self._active = [track for track in self._active if track.span[-1] >= self._keyframes[0]]
+        self._active = [track for track in self._active if track.span[-1] >= self._keyframes[0] and index in track.boxes]
 
-    def _start_track(self, box: np.ndarray) -> BoxTrack:
-        """Add the track of an object that had this box at the previous keyframe."""
+    def _start_track(self, boxes: dict[int, np.ndarray]) -> BoxTrack:
+        """Add the track of an object with these boxes. If they reach back to the previous keyframe, follow it further."""
         earlier = range(self._keyframes[-1], self._keyframes[0] - 1, -1)
-        track = BoxTrack(boxes=dict(zip(earlier, self._follow(box, earlier), strict=True)))
+        if earlier[0] in boxes:
+            boxes = self._until_lost(self._follow(boxes[earlier[0]], earlier), earlier) | boxes
+        track = BoxTrack(boxes=boxes)
         self.tracks.append(track)
         self._active.append(track)
         return track
+
+    def _until_lost(self, path: np.ndarray, indices: range) -> dict[int, np.ndarray]:
+        """Return the boxes of a path by frame, up to a jump across which it has not kept its object."""
+        boxes = {indices[0]: path[0]}
+        for (here, there), box in zip(itertools.pairwise(indices), path[1:], strict=True):
+            if max(here, there) in self._jumps and not _are_alike(self._grays[here], boxes[here], self._grays[there], box):
+                break
+            boxes[there] = box
+        return boxes
 
     def _read_until(self, index: int) -> None:
         self._grays = {at: gray for at, gray in self._grays.items() if at >= self._keyframes[0]}
@@ -181,6 +199,18 @@ def _match_template(here: np.ndarray, there: np.ndarray, box: np.ndarray) -> np.
     least, _, best, _ = cv2.minMaxLoc(errors)
     has_moved = least + template.size < errors[_REACH_PIXELS, _REACH_PIXELS]  # by more than noise of one level
     return np.subtract(best, _REACH_PIXELS) * side / _PATCH_PIXELS if has_moved else np.zeros(2)
+
+
+def _are_alike(here: np.ndarray, box: np.ndarray, there: np.ndarray, other_box: np.ndarray) -> bool:
+    """Tell whether two boxes in two gray frames show the same thing."""
+    first, second = _contents(here, box), _contents(there, other_box)
+    return bool(cv2.matchTemplate(first, second, cv2.TM_CCOEFF_NORMED).item() >= _MIN_LIKENESS)
+
+
+def _contents(gray: np.ndarray, box: np.ndarray) -> np.ndarray:
+    size = np.rint(box[2:] - box[:2]).clip(min=1).astype(int).tolist()
+    pixels = cv2.getRectSubPix(gray, size, ((box[:2] + box[2:]) / 2).tolist())
+    return cv2.resize(pixels, (_BOX_PIXELS,) * 2, interpolation=cv2.INTER_AREA)
 
 
 def _patch_side(extent: np.ndarray) -> int:

@@ -28,6 +28,8 @@ _FAINT_PERSON_SCORE, _FAINT_FACE_SCORE = 0.05, 0.03
 """A pedestrian in plain view may score 0.06, and a runner's face 0.04. So faint a face counts only where a head is expected."""
 _MAX_FAINT_FACE_SHARE = 0.2
 """Of the box of its person."""
+_MAX_FACE_HEADS = 2
+"""A box with more than so many times the area of a head takes in the shoulders too."""
 _MIN_HEAD_LENGTH = 0.1
 """Of the length of its person. An adult is about eight heads tall, so a smaller box would leave a part of the face out."""
 _MAX_ZOOMS = 18
@@ -61,7 +63,7 @@ def detect_identifiers(detector: ClipDetector, kind: Identifier, index: int) -> 
     in_crops = list(detector.detect_in_crops(phrases, index, crops, _FAINT_FACE_SCORE if kind.is_on_people else MIN_SCORE))
     for one in (one for one in in_crops if one.name == kind.phrase):
         if one.score < MIN_SCORE:
-            has_owner = any(_may_be_head(one, owner) for owner in unmatched_owners(zoomed, found))
+            has_owner = any(_may_be_face(one, owner, in_crops) for owner in unmatched_owners(zoomed, found))
         else:
             has_owner = any(owner.holds(one) for owner in zoomed)
         is_new = not any(other.holds(one) for other in found)
@@ -108,7 +110,11 @@ def _head_of(person: FrameDetection, heads: Sequence[FrameDetection], people: Se
     return max(own, key=lambda head: head.score, default=estimate)
 
 
-def _may_be_head(one: FrameDetection, person: FrameDetection) -> bool:
+def _may_be_face(one: FrameDetection, person: FrameDetection, seen: Sequence[FrameDetection]) -> bool:
+    """Whether a faint face has the place and the size of a person's. A head in it that is seen more surely limits that size."""
+    heads = [head for head in seen if head.name == HEAD.phrase and head.score > one.score and one.holds(head)]
+    if any(one.area > _MAX_FACE_HEADS * head.area for head in heads):
+        return False
     return (estimate_head(person) or person).holds(one) and one.area <= _MAX_FAINT_FACE_SHARE * person.area
 
 

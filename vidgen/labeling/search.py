@@ -96,7 +96,8 @@ class Search:
         num_done = itertools.count(1)
         with progress.task(what, sum(1 for shot in shots for _ in keyframes_of(shot))) as report:
             for shot in shots:
-                tracker = BoxTracker((frame.pixels for frame in self._source.between(shot.start, shot.stop)), shot.start)
+                frames = (frame.pixels for frame in self._source.between(shot.start, shot.stop))
+                tracker = BoxTracker(frames, shot.start, self._jumps)
                 for index in keyframes_of(shot):
                     tracker.update(index, detect(index))
                     for kind in self._planned_kinds:  # while the frame's candidates are at hand

@@ -112,6 +112,16 @@ def test_tail_lights_shine_where_the_picture_has_them_but_red_paint_does_not():
     assert not find_lamps(image, plan, ids).any()
 
 
+def test_a_dark_mirror_that_a_yellow_wall_tints_is_no_tail_light():
+    (plan,) = plans(vehicles=car(0, 10))
+    image, ids = photo_of(street()), np.zeros(street().shape, np.int32)
+    ids[60:90, 100:150], image[80:83, 104:110] = 1, (150, 30, 30)
+    image[60:76, 135:150], image[64:72, 141:144] = (200, 180, 90), (48, 33, 33)
+    lamps = find_lamps(image, plan, ids)[..., 0]
+    assert not lamps[:76].any()
+    assert lamps[80:83, 104:110].min() > 0.9
+
+
 def test_some_windows_are_lit_and_stay_so_as_they_pass():
     wall = np.tile(np.pad(np.full((6, 4), 30, np.uint8), 4, constant_values=150), (4, 30))
     windows, houses, flow = Windows(0), wall > 0, np.full((*wall.shape, 2), (-2, 0), np.float32)

@@ -19,6 +19,8 @@ _REDNESS = (0.05, 0.2)
 """By how much more than in the paint around it red outweighs the other colors, at the rim of a tail light and in its middle."""
 _MAX_LAMP_SHARE = 0.15
 """Of a vehicle. What more of it has is paint."""
+_BLEEDING = 0.08
+"""The share of a vehicle's length over which yellow parts tint their surroundings."""
 _DARK_LEVELS = 40
 """Colors that are darker than this are mostly noise."""
 _HEADLIGHT_PLACE = (0.75, 0.7)
@@ -103,6 +105,8 @@ def tint_lenses(frame: np.ndarray, signals: np.ndarray) -> None:
 def _tail_lights(pixels: np.ndarray, mask: np.ndarray) -> np.ndarray:
     red, green, blue = cv2.split(pixels)
     yellowness = (green - blue).clip(min=0)  # of a license plate or an orange sticker
+    # Video stores color coarsely, so yellow bleeds into dark parts nearby. With their own blue tint, that looks red.
+    yellowness = np.maximum(yellowness, cv2.GaussianBlur(yellowness, (0, 0), _BLEEDING * max(mask.shape)))
     redness = (red - np.maximum(green, blue) - yellowness) / (red + _DARK_LEVELS)
     return ramp(redness - max(0, np.quantile(redness[mask], 1 - _MAX_LAMP_SHARE)), *_REDNESS)
 

@@ -100,6 +100,17 @@ def test_what_flows_goes_on_flowing_in_the_background_and_on_a_card():
     assert min(changes[60:110, 100:140].mean(), changes[10:30].mean()) > 10
 
 
+@pytest.mark.parametrize(("beings", "moves"), [(np.s_[:0], False), (np.s_[10:14, 4:8], True)], ids=["empty", "animal"])
+def test_the_camera_moves_around_an_animal_although_the_sky_drifts(monkeypatch, beings, moves):
+    recognizing(monkeypatch, sky=np.s_[:5], being=beings)
+    assert (motion_of(PHOTO).camera is not None) == moves
+
+
+def test_a_push_toward_a_large_subject_starts_with_the_photo_itself():
+    subject = box((4, 156), (6, 234))
+    assert cv2.absdiff(filmed(with_red(subject), "push", standing(subject), 1)[0], with_red(subject)).mean() < 1.5
+
+
 def test_a_weak_move_is_weaker_even_if_the_subject_limits_the_usual_one():
     move = CameraMove("push", standing(box((0, 160), (2, 238))))
     usual, weak = (Shot(move, SIZE, factor) for factor in (1, 0.5))

@@ -302,7 +302,7 @@ def test_people_lettering_and_poles_stand_among_foliage(monkeypatch):
     recognizing(monkeypatch, plant=np.s_[:], being=np.s_[4:10, 3:7], lettering=np.s_[14, 12:16])
     photo = PHOTO.copy()
     photo[:, 200:203] = 0
-    changes = np.ptp(list(vidgen.animate(photo, num_frames=6).frames), axis=0).max(2)
+    changes = np.ptp(list(vidgen.animate(photo, num_frames=6, steering=Steering(camera="none")).frames), axis=0).max(2)
     assert changes[40:100, 30:70].max() == changes[140:150, 120:160].max() == changes[20:140, 200:203].max() == 0
     assert changes[20:100, 110:170].mean() > 5
 

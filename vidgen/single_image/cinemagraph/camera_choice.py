@@ -38,10 +38,10 @@ _OUTLINE_EXTENTS = 0.012
 _MIN_VISIBLE_AREA, _MIN_AREA_IN_PORTRAIT = 0.05, 0.3
 """Shares of the photo. In a portrait, the viewer looks at the face."""
 _SUBJECT_AREA = 0.01
-"""What catches the eye is the subject from this share of the photo on."""
+"""People, animals and what catches the eye can be the subject from this share of the photo on."""
 _TRIAL_CELLS, _TRIAL_STEP = 320, 19
-_CHANGE_LEVELS, _MIN_CHANGED_AREA = 16, 0.05
-"""In a small trial of the loop, this share of the photo must change by this much."""
+_CHANGE_LEVELS = 16
+"""In a small trial of the loop, a pixel that changes by this much is seen to move."""
 _MAX_DOUBTFUL_SHARE = 0.25
 """Of the outline of a subject that is cut out."""
 _WALL_DISPARITY = 0.15
@@ -68,10 +68,11 @@ def moves_too_little(contents: PhotoContents, motion: PhotoMotion) -> bool:
     regions = motion.regions
     if not shows_motion(contents.photo, regions, _MIN_AREA_IN_PORTRAIT if contents.is_portrait else _MIN_VISIBLE_AREA):
         return True
-    catches_eye = np.isin(regions, EYE_CATCHING)
-    if catches_eye.mean() > _SUBJECT_AREA or (regions == RegionKind.FIRE).any():  # a flame lights all around it
+    of_beings = contents.share_of_beings
+    of_accents = np.isin(regions, EYE_CATCHING).mean()
+    if of_accents > max(_SUBJECT_AREA, of_beings) or (regions == RegionKind.FIRE).any():  # a flame lights all around it
         return False
-    return _changed_share(contents.photo, motion) < _MIN_CHANGED_AREA
+    return _changed_share(contents.photo, motion) < (_MIN_AREA_IN_PORTRAIT if of_beings > _SUBJECT_AREA else _MIN_VISIBLE_AREA)
 
 
 def _changed_share(photo: np.ndarray, motion: PhotoMotion) -> float:

@@ -188,6 +188,11 @@ class PhotoContents:
         return StreetLabeler().still(self.photo)
 
     @property
+    def share_of_beings(self) -> float:
+        """The share of the photo that people and animals take; 0 if it has not been looked at."""
+        return 0.0 if self._recognition is None else float((self.probability("being") > LIKELY).mean())
+
+    @property
     def is_portrait(self) -> bool:
         """Whether people or animals are large in the photo; false if it has not been looked at."""
         return self._recognition is not None and bool(self.probability("being").mean() > _PORTRAIT_AREA)

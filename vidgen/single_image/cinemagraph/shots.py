@@ -139,7 +139,8 @@ class Shot:
         if (self._overhang(poses).sum(0) > _MAX_CROPPED_SHARE * self._sides).any():
             return "too little of the photo would stay in view"
         least, most = self._margins(poses)
-        if (least > most).any() or (least.sum(0) / self._sides).max() > (most.sum(0) / self._sides).min():
+        least_share = max(0, *(least.sum(0) / self._sides))  # no frame is wider than the photo, with made-up edges all around
+        if (least > most).any() or least_share > (most.sum(0) / self._sides).min():
             return "the subject would be cropped"
         return None
 

@@ -69,6 +69,20 @@ def test_what_enters_or_passes_does_not_melt_but_what_pops_up_does() -> None:
     assert [melt.frame for melt in melts_of([None, None, (150, RED), (150, RED)], Colors())] == [2]
 
 
+def test_unrest_nearby_hides_a_change_unless_it_takes_one_step() -> None:
+    def frames_found(colors: list[tuple[int, int, int]]) -> list[int]:
+        finder = MeltFinder(Colors())
+        for time, color in enumerate(colors):
+            frame = np.full((176, 320, 3), (0, 0, 200), np.uint8)
+            frame[60:120, 130:190] = np.add(np.multiply(color, 0.07), (0, 0, 186))  # fainter parts of the same object
+            frame[80:100, 150:170] = color
+            finder.add(time, frame, np.zeros((176, 320, 2), np.float32))
+        return [melt.frame for melt in finder.finish()]
+
+    assert frames_found([RED, RED, GREEN, GREEN]) == [2]
+    assert frames_found([RED, GREEN, RED, GREEN]) == []
+
+
 def test_the_network_sees_a_bounded_number_of_crops_and_none_of_a_calm_video() -> None:
     calm, blinking = Colors(), Colors()
     melts_of([(150, RED)] * 12, calm)

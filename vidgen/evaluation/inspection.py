@@ -128,7 +128,7 @@ class Inspector:
         if self._consistency is not None:
             self._consistency.add(self._frame, self.times[-1], pixels, changes, self.tracker.flow)
         if self._melts is not None:  # cartoons and screens change on the spot by design
-            is_judged = not (self._is_apart[-1] or detectors.is_drawing(changes))
+            is_judged = not (self._is_apart[-1] or self.is_at_repeat or detectors.is_drawing(changes))
             self._melts.add(self._frame, pixels, self.tracker.flow, is_judged=is_judged)
         if self._identity is not None and (change := self._identity.step(pixels, self._frame - self._shots.start)) is not None:
             self._note_change("identity_change", self._frame - change.num_frames, self._frame, change.heat)

@@ -37,10 +37,12 @@ SURROUNDINGS_PIXELS = (6, 24)
 """The distances from a suspect between which its surroundings lie."""
 HALVING_UNREST_LEVELS = 2.0
 """Of unexplained color in the surroundings, in a step or in one next to it, at which a change counts half."""
-MAX_UNREST_LEVELS = 3.0
-"""Amid more, no change would count."""
 HALVING_SPEED = 5.0
 """Pixels per frame against the surroundings, at which a change counts half. Hands, wings and balls blur and fold."""
+MIN_CALM = 0.3
+"""Below it, hardly any change would count."""
+SWAP_LEVELS, SWAP_RATIO = 50.0, 10.0
+"""A place with this much unexplained color, and so many times that of the steps before and after, was swapped at once."""
 CROP_PATCHES = 8
 MIN_CROP_PIXELS = 72
 _CROP_SIZE = (14 * CROP_PATCHES,) * 2
@@ -48,8 +50,9 @@ _CROP_SIZE = (14 * CROP_PATCHES,) * 2
 BLOCK_STEPS = 30
 STEPS_PER_LOOK = 4
 """DINOv2 looks at one suspect for so many steps, the most suspicious of each block. That bounds its share of the time."""
-MIN_CHANGE = 0.12
+MIN_CHANGE = 0.14
 """Chosen so that fewer than one real clip in ten has a place that changes more."""
+_NUM_KEPT_STEPS = 3
 
 
 class Melt(NamedTuple):
@@ -68,13 +71,17 @@ class Melt(NamedTuple):
 
 
 class _Step(NamedTuple):
-    """Two frames, uint8 [H,W,3], the flow [h,w,2] from the second into the first, and their `unexplained_levels`."""
+    """Two frames, uint8 [H,W,3], the flow [h,w,2] from the second into the first, and their `unexplained_levels`.
+
+    `levels` are their means over the smallest object.
+    """
 
     frame: int
     before: np.ndarray
     after: np.ndarray
     flow: np.ndarray
     unexplained: np.ndarray
+    levels: np.ndarray
 
 
 class _View(NamedTuple):
@@ -106,7 +113,7 @@ class MeltFinder:
     def __init__(self, features: PatchFeatures) -> None:
         self._features = features
         self._last: tuple[np.ndarray, np.ndarray] | None = None
-        self._steps: deque[_Step | None] = deque([None, None], maxlen=3)
+        self._steps: deque[_Step | None] = deque([None, None], maxlen=_NUM_KEPT_STEPS)
         self._suspects: list[_Suspect] = []
         self._num_steps = 0
         self._melts: list[Melt] = []
@@ -115,13 +122,15 @@ class MeltFinder:
         """Take the next frame, uint8 [H,W,3], with its flow [h,w,2] into the one before it.
 
         Args:
-            is_judged: false if anything may change in this step, as at a cut.
+            is_judged: false if the step says nothing about motion, as at a cut or a repeated frame.
         """
         small = cv2.resize(pixels, flow.shape[1::-1], interpolation=cv2.INTER_AREA)
         step = None
         if self._last is not None and is_judged:
             last_pixels, last_small = self._last
-            step = _Step(frame, last_pixels, pixels, flow, unexplained_levels(small, warp(last_small, flow)))
+            unexplained = unexplained_levels(small, warp(last_small, flow))
+            levels = cv2.blur(unexplained, (OBJECT_PIXELS, OBJECT_PIXELS), borderType=cv2.BORDER_CONSTANT)
+            step = _Step(frame, last_pixels, pixels, flow, unexplained, levels)
         self._last = pixels, small
         self._advance(step)
         self._num_steps += 1
@@ -179,13 +188,12 @@ def _suspects(step: _Step, around: Sequence[_Step]) -> Iterator[_Suspect]:
         around: this step and those next to it.
     """
     size = np.array(step.unexplained.shape[::-1])
-    levels = cv2.blur(step.unexplained, (OBJECT_PIXELS, OBJECT_PIXELS), borderType=cv2.BORDER_CONSTANT)
-    remaining = levels.copy()
+    remaining = step.levels.copy()
     for _ in range(SUSPECTS_PER_STEP):
         _, peak, _, (x, y) = cv2.minMaxLoc(remaining)
         if peak < SUSPECT_LEVELS:
             return
-        _, regions = cv2.connectedComponents((levels > peak / 2).astype(np.uint8))
+        _, regions = cv2.connectedComponents((step.levels > peak / 2).astype(np.uint8))
         region = (regions == regions[y, x]).astype(np.uint8)
         distances = cv2.distanceTransform(1 - region, cv2.DIST_L2, 3)
         near, far = SURROUNDINGS_PIXELS
@@ -193,16 +201,29 @@ def _suspects(step: _Step, around: Sequence[_Step]) -> Iterator[_Suspect]:
         surroundings = (distances > near) & (distances < far)
         if not surroundings.any():
             return
-        unrest = max(float(each.unexplained[surroundings].mean()) for each in around)
         back = np.median(step.flow[surroundings], axis=0)
-        if unrest > MAX_UNREST_LEVELS or np.hypot(*back) >= MAX_SPEED:
+        calm = 1.0 if _is_swap(region > 0, around) else _calm(region > 0, surroundings, around)
+        if calm < MIN_CALM or np.hypot(*back) >= MAX_SPEED:
             continue
-        speed = np.mean([_speed_against(each.flow, region > 0, surroundings) for each in around])
-        calm = float(1 / (1 + unrest / HALVING_UNREST_LEVELS) / (1 + speed / HALVING_SPEED))
         left, top, width, height = cv2.boundingRect(region)
         box = np.array([[left, top], [left + width, top + height]])
         views = _view(step.before, box + back, size), _view(step.after, box, size)
         yield _Suspect(step.frame, (box / size).ravel(), -back / size, peak, calm, *views)
+
+
+def _is_swap(region: np.ndarray, around: Sequence[_Step]) -> bool:
+    """Tell whether a region changes in one step alone. The unrest of that step is then the rest of the object."""
+    if len(around) < _NUM_KEPT_STEPS:
+        return False
+    before, now, after = (float(step.levels[region].max()) for step in around)
+    return now >= max(SWAP_LEVELS, SWAP_RATIO * max(before, after))
+
+
+def _calm(region: np.ndarray, surroundings: np.ndarray, around: Sequence[_Step]) -> float:
+    """Rate from 0 to 1 how little the surroundings of a region change, and how little it moves against them."""
+    unrest = max(step.unexplained[surroundings].mean() for step in around)
+    speed = np.mean([_speed_against(step.flow, region, surroundings) for step in around])
+    return float(1 / (1 + unrest / HALVING_UNREST_LEVELS) / (1 + speed / HALVING_SPEED))
 
 
 def _speed_against(flow: np.ndarray, region: np.ndarray, surroundings: np.ndarray) -> float:

@@ -337,9 +337,9 @@ def test_a_disputed_part_of_an_outline_holds_on_to_the_background_and_a_mostly_d
     layers = layers_with(bump)
     gaps = layers.cards[0].disparity - layers.background
     assert under(box((46, 50), (130, 140)), gaps).max() < 0.1 < 0.2 < under(box((60, 64), (100, 102)), gaps).min()
-    layers = layers_with(box((40, 60), (100, 140)))
+    layers = layers_with(box((40, 60), (132, 140)) | box((40, 60), (100, 108)))
     assert not layers.cards
-    assert np.ptp(under(THING, layers.background)) < 0.2 < under(THING, layers.background).min() - layers.background[:5].max()
+    assert np.ptp(under(THING, layers.background)) < 0.2 < under(THING, layers.background).min() - layers.background[:3].max()
 
 
 def test_a_rail_behind_an_uncut_subject_does_not_bend(monkeypatch):

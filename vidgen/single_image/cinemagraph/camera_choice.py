@@ -146,9 +146,10 @@ def _layers(contents: PhotoContents, motion: PhotoMotion, disparity: np.ndarray 
             if outline.any() and doubts[outline].mean() < _MAX_DOUBTFUL_SHARE:
                 cards.append(subject)
                 doubtful |= doubts
-    solid = union([*contents.subjects, *([] if main is None else [main])], contents.size)
-    solid |= contents.probability(*LEVEL_CLASSES, "plant") < LIKELY  # or a tower would bend where none of its edges is found
-    return replace(layers_of_map(disparity, cards, Shapes(contents.protected, solid, contents.lines, doubtful)), subject=main)
+    things = union([*contents.subjects, *([] if main is None else [main])], contents.size)
+    may_bend = contents.probability(*LEVEL_CLASSES, "plant") > LIKELY  # all else may have edges that no line was found on
+    shapes = Shapes(contents.protected, things | ~may_bend, contents.lines, doubtful, things)
+    return replace(layers_of_map(disparity, cards, shapes), subject=main)
 
 
 def _stays_in_outline(subject: np.ndarray, motion: PhotoMotion) -> bool:

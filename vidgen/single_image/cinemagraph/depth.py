@@ -29,7 +29,7 @@ _LEVEL_CELLS = 16.0
 """On people, animals and lettering, a slope that is shorter than this is leveled, so that a face is not sheared."""
 _RELIEF_REDUCTION = 3
 """A card is so smooth that it is fitted on a grid this many times as coarse."""
-_HIDDEN_TRUST, _CONTACT_TRUST = 0.05, 300
+_HIDDEN_TRUST, _THING_TRUST, _CONTACT_TRUST = 0.05, 30, 300
 _FEET_SHARE = 0.12
 """Of the height of a subject."""
 _FEET_GAP, _SIDE_GAP = 0.5, 0.1
@@ -45,12 +45,14 @@ class Shapes(NamedTuple):
         solid: may turn, but does not bend.
         lines: stay straight; in pixels.
         doubtful: may or may not belong to the subject beside it, so it must not part from either side.
+        things: keep their own relief even if they are not cut out, so that they do not lean with the ground.
     """
 
     protected: np.ndarray | None = None
     solid: np.ndarray | None = None
     lines: Sequence[Line] = ()
     doubtful: np.ndarray | None = None
+    things: np.ndarray | None = None
 
 
 class Card(NamedTuple):
@@ -127,13 +129,17 @@ def layers_of_map(disparity: np.ndarray, subjects: Sequence[np.ndarray] = (), sh
     # Near things are widened, so that it is the distance that stretches at their edges.
     target = cv2.dilate(interpolated(resize_mask(disparity, grid), ~is_hidden), np.ones((3, 3), np.uint8))
     trust = np.where(is_hidden, _HIDDEN_TRUST, 1)
+    is_beside_cards = ~grown(is_hidden, 1)
+    is_thing = _cells_of(shapes.things, grid) & is_beside_cards
+    if shapes.things is not None and is_thing.any():
+        target = np.where(is_thing, _relief(disparity, shapes.things & ~cut_out, shapes.protected, grid), target)
+        trust[is_thing] = _THING_TRUST
     is_doubtful = _cells_of(shapes.doubtful, grid)
     for card in cards:
         is_held = _contact(card, target) | (is_doubtful & grown(touched_cells(card.mask, grid), 1))
         target = np.where(is_held, card.disparity, target)
         trust[is_held] = _CONTACT_TRUST
 
-    is_beside_cards = ~grown(is_hidden, 1)
     is_protected = grown(_cells_of(shapes.protected, grid) & is_beside_cards, 1)
     is_solid = is_protected | grown(_cells_of(shapes.solid, grid) & is_beside_cards, 1)
     stiffness = np.where(is_solid, _SOLID_CELLS, _BEND_CELLS) ** 4

@@ -10,13 +10,13 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-import cv2
 import numpy as np
 
 from vidgen import progress
 from vidgen.errors import InputError
 from vidgen.imaging.conditions import resize_image
 from vidgen.imaging.cuts import find_cuts
+from vidgen.imaging.edge_directions import SIDE, edge_directions
 from vidgen.labeling.painted import frame_label, image_files, stated_indices
 from vidgen.media import images, paths
 from vidgen.media.color import to_uint8
@@ -27,7 +27,7 @@ log = logging.getLogger(__name__)
 MAX_KEYS = 32
 _SAME_SHAPE = 1.1
 """Image generators round sides to multiples of 64, which changes the aspect a little."""
-_SIDE, _LEAST_SIDE = 160, 32
+_LEAST_SIDE = 32
 _COUNTER = re.compile(r"(\s*\(\d+\)|[ -]+copy( \d+)?|_\d{5}_)+$", re.IGNORECASE)
 """What browsers, file managers and ComfyUI append to a name."""
 _CHANCE = 0.03
@@ -97,7 +97,7 @@ def _composited(image: np.ndarray, frame: np.ndarray) -> np.ndarray:
 
 def _reduced(source: FrameSource) -> Iterator[np.ndarray]:
     for frame in progress.follow(source, "placing the key frames", source.num_frames):
-        yield resize_image(frame.pixels, (_SIDE, _SIDE))
+        yield resize_image(frame.pixels, (SIDE, SIDE))
 
 
 def _placed(file: Path, fit: _Edges, scores: np.ndarray, source: FrameSource) -> int:
@@ -145,7 +145,7 @@ class _Edges:
     """Correlates the edges of an image with those of frames, where the image is not transparent."""
 
     def __init__(self, image: np.ndarray) -> None:
-        self._weight = resize_image(image, (_SIDE, _SIDE))[..., 3:] if image.shape[2] == 4 else 1
+        self._weight = resize_image(image, (SIDE, SIDE))[..., 3:] if image.shape[2] == 4 else 1
         self._own = self.directions(image[..., :3])
 
     def __call__(self, pixels: np.ndarray) -> float:
@@ -153,9 +153,4 @@ class _Edges:
 
     def directions(self, pixels: np.ndarray) -> np.ndarray:
         """The local directions of edges, whichever side is darker, as one vector of length 1."""
-        small = cv2.GaussianBlur(resize_image(pixels, (_SIDE, _SIDE)).astype(np.float32), (0, 0), 1)
-        dx, dy = cv2.Sobel(small, cv2.CV_32F, 1, 0), cv2.Sobel(small, cv2.CV_32F, 0, 1)
-        energy = (dx * dx + dy * dy).sum(-1, keepdims=True)
-        doubled = np.dstack([(dx * dx - dy * dy).sum(-1), 2 * (dx * dy).sum(-1)]) / (energy + energy.mean() + 1)
-        doubled = self._weight * (doubled - cv2.blur(doubled, (15, 15)))  # every landscape has a horizon
-        return doubled / max(1e-6, float(np.linalg.norm(doubled)))
+        return edge_directions(pixels, weight=self._weight)

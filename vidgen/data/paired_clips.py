@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Sequence as Listed
-from dataclasses import replace
 
 import cv2
 import numpy as np
@@ -13,6 +12,7 @@ from torch import Tensor
 
 from vidgen.data.clips import Clips, Cut
 from vidgen.data.excerpts import excerpts
+from vidgen.data.held_out_pairs import hold_out
 from vidgen.data.sequences import Sequence
 from vidgen.data.settings import DataSettings, Size
 from vidgen.errors import ConfigError
@@ -27,8 +27,6 @@ _FLOW_ROWS = 270
 """Flow is estimated at no more than this height, about as in use."""
 _LEAST_KEPT_FRAMES = 12
 """Of each clip that is kept in memory."""
-_MOST_HELD_OUT_CLIPS = 4
-_PAIRS_PER_HELD_OUT = 10
 
 
 class PairedClips(Clips):
@@ -39,10 +37,11 @@ class PairedClips(Clips):
     """
 
     def __init__(self, settings: DataSettings, sequences: list[Sequence], *, seed: int, size_multiple: int) -> None:
-        assert settings.paired_video is not None
+        paired = settings.paired_video
+        assert paired is not None
         if settings.max_kept_frames is not None:
             sequences = _in_memory(sequences, settings.max_kept_frames)
-        sequences, self.held_out = hold_out(sequences, settings.paired_video.num_held_out)
+        sequences, self.held_out = hold_out(sequences, paired.num_held_out, is_typical=paired.holds_out_typical)
         super().__init__(settings, sequences, None, seed=seed, size_multiple=size_multiple, flow=None)
 
     def _clip(self, cut: Cut, primer_frames: int, *, with_flow: bool = True) -> Batch:
@@ -77,24 +76,6 @@ class PairedClips(Clips):
         whole = self._cache.get(("flow", cut.sequence, numbers, cut.load_size), make)["flow"]
         flow = torch.from_numpy(_enlarged_crop(whole, cut)).permute(2, 0, 1)
         return flow.flip(-1) * torch.tensor([-1.0, 1.0])[:, None, None] if cut.mirrored else flow
-
-
-def hold_out(sequences: Listed[Sequence], most: int) -> tuple[list[Sequence], list[Sequence]]:
-    """Divide pairs into those for training and those for judging it: one in ten, but no more than `most`.
-
-    Held-out frames are consecutive, and begin a sequence. A frame between two training frames would be too easy.
-    """
-    count = min(most, sum(sequence.num_frames for sequence in sequences) // _PAIRS_PER_HELD_OUT)
-    num_chosen = min(count, _MOST_HELD_OUT_CLIPS) if sequences[0].num_frames > 1 else count
-    chosen = spread_over(range(len(sequences)), num_chosen)
-    training, held_out = [], []
-    for number, sequence in enumerate(sequences):
-        length = min(count // len(chosen), max(1, sequence.num_frames // 2)) if number in chosen else 0
-        if length:
-            held_out.append(replace(sequence, num_frames=length))
-        if length < sequence.num_frames:
-            training.append(replace(sequence, first=sequence.first + length, num_frames=sequence.num_frames - length))
-    return training, held_out
 
 
 def _in_memory(sequences: Listed[Sequence], max_frames: int) -> list[Sequence]:

@@ -317,8 +317,12 @@ class SourceSettings(Settings):
 class PairedVideoSettings(Settings):
     """Data whose one input is an image that is aligned with its target, as for restoring or restyling footage."""
 
+    earlier_defaults: ClassVar[Mapping[str, Any]] = {"holds_out_typical": False}
+
     num_held_out: Annotated[int, Field(ge=0)] = 8
     """Keep one pair in ten out of the training, but at most this many. The finished model is judged on them."""
+    holds_out_typical: bool = True
+    """Hold out another part of a clip if its first frames are not typical, as in a fade-in."""
     is_checked: bool = True
     """Check that the pairs differ and are aligned, and compare the finished model's results with the targets."""
 
@@ -336,7 +340,8 @@ class DataSettings(Settings):
     validation: SourceSettings | None = None
     """Without a layout: the folders that samples show, instead of the training data."""
     target: str = "images"
-    """Folder (or a single file) under the root with the real images."""
+    """Folder (or a single file) under the root with the real images. Like the folders of inputs, it may be a pattern:
+    `plate.%04d.png`, or with `*` for the part that pairs the clips or stills, as in `*/sharp` and `*_GT.jpg`."""
     flow: str | None = None
     """Folder under the root with a folder of ground-truth flow for each sequence, which replaces `train.flow`. File k leads from
     frame k+1 into frame k."""

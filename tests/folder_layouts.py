@@ -35,7 +35,7 @@ def graded(frames):
 
 def of_several_sizes(frames):
     """Crop each frame differently."""
-    return [frame[: 64 - 8 * (index % 3), : 96 - 16 * (index % 2)] for index, frame in enumerate(frames)]
+    return [frame[8 * (index % 3) :, 16 * (index % 2) :] for index, frame in enumerate(frames)]
 
 
 def street_maps(count: int = 8) -> list[np.ndarray]:

@@ -11,10 +11,11 @@ import vidgen
 from flow.warp import warp
 from tests.paired_scenes import gray, panning, write_frames, write_pairs
 from vidgen.commands.data import check
-from vidgen.data.discovery import discover
-from vidgen.data.paired_clips import PairedClips, hold_out
+from vidgen.data.held_out_pairs import hold_out
+from vidgen.data.paired_clips import PairedClips
 from vidgen.data.paired_detail import gains_by_reducing
 from vidgen.data.sequences import find_sequences
+from vidgen.data.survey import survey
 from vidgen.errors import ConfigError, InputError
 from vidgen.imaging.pixels import to_pixels
 from vidgen.media.frames import open_sink
@@ -55,10 +56,10 @@ def test_check_and_training_translate_the_same_folders(tmp_path, names):
 
 def test_two_videos_are_a_pair_if_their_names_say_so(tmp_path):
     write_video(tmp_path / "source.mkv", GRAY), write_video(tmp_path / "target.mkv", COLOR)
-    assert discover(tmp_path).data.condition.pictures == ("source.mkv",)
+    assert survey(tmp_path).data.condition.pictures == ("source.mkv",)
     assert check(tmp_path)["translates"].endswith("target.mkv")
     (tmp_path / "source.mkv").rename(tmp_path / "a.mkv"), (tmp_path / "target.mkv").rename(tmp_path / "b.mkv")
-    assert len(discover(tmp_path).sequences) == 2
+    assert len(survey(tmp_path).sequences) == 2
 
 
 @pytest.mark.parametrize("name", ["elsewhere/day", "target"])
@@ -158,7 +159,7 @@ def test_different_frame_rates_are_named(tmp_path):
 @pytest.mark.parametrize(("num_frames", "num_held_out"), [(9, 0), (25, 2)])
 def test_held_out_pairs_are_not_trained_on(tmp_path, num_frames, num_held_out):
     frames = panning(num_frames, (16, 16))
-    (training,), held_out = hold_out(discover(write_pairs(tmp_path, gray(frames), frames)).sequences, most=8)
+    (training,), held_out = hold_out(survey(write_pairs(tmp_path, gray(frames), frames)).sequences, most=8)
     assert sum(clip.num_frames for clip in held_out) == training.first == num_held_out
     assert training.first + training.num_frames == num_frames
 

@@ -14,7 +14,7 @@ import vidgen
 from vidgen.commands import translate as translating
 from vidgen.commands.train import train
 from vidgen.data.clips import Clips
-from vidgen.data.sequences import find_classes, find_sequences, survey
+from vidgen.data.sequences import find_classes, find_sequences, match_sequences
 from vidgen.data.settings import DataSettings
 from vidgen.errors import InputError
 from vidgen.imaging import edge_maps
@@ -98,7 +98,7 @@ def test_listed_images_are_left_out(things: Path, tmp_path: Path) -> None:
     )
     assert {sequence.name for sequence in find_sequences(settings)} == {"disc/1-1", "square/0-1", "square/1-1"}
     missing = settings.model_copy(update={"exclude": ("info/nothing.txt",)})
-    assert "data.exclude" in str(survey(missing).faults[0])
+    assert "data.exclude" in str(match_sequences(missing).faults[0])
 
 
 def test_classes_are_the_folders_and_may_be_chosen(things: Path, tmp_path: Path) -> None:

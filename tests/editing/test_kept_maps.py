@@ -12,7 +12,7 @@ import vidgen
 from tests.labeling.test_objects import disks
 from tests.labeling.test_words import _in_a_folder, boxes, detector, film  # noqa: F401
 from vidgen import cli
-from vidgen.data.discovery import _has_labels
+from vidgen.data.survey.clips import _has_labels
 from vidgen.editing.kept_maps import KeptMaps
 from vidgen.errors import InputError
 from vidgen.media.frames import open_source

@@ -10,9 +10,9 @@ import pytest
 
 import vidgen
 from tests.media_clips import write_clip
-from vidgen.data.discovery import discover
 from vidgen.data.sequences import find_sequences, validation_of
 from vidgen.data.street import Street
+from vidgen.data.survey import survey
 from vidgen.errors import InputError, LossyLabelsError
 from vidgen.media import images, labels
 from vidgen.media.frames import Frame, open_source
@@ -162,21 +162,21 @@ def test_the_original_camvid_is_split_by_the_names_of_its_frames(tmp_path):
         }.items():
             (tmp_path / file).parent.mkdir(exist_ok=True)
             images.write_png(tmp_path / f"{file}.png", pixels)
-    assert [Path(one.name).name for one in discover(tmp_path).sequences] == ["0001TP_008520", "0006R0_f00930", "0016E5_08190"]
+    assert [Path(one.name).name for one in survey(tmp_path).sequences] == ["0001TP_008520", "0006R0_f00930", "0016E5_08190"]
 
 
 def test_flawed_pairs_of_a_download_are_left_out_with_a_warning(tmp_path, caplog):
     write_splits(tmp_path, "images/10k/{}/{}.png", "labels/sem_seg/masks/{}/{}.png", street("cityscapes_train_ids"))
     (tmp_path / "labels/sem_seg/masks/train/a_0.png").unlink()
     images.write_png(tmp_path / "images/10k/train/a_1.png", np.rot90(photo(0)))
-    assert (len(discover(tmp_path).sequences), caplog.text.count("left out")) == (5, 2)
+    assert (len(survey(tmp_path).sequences), caplog.text.count("left out")) == (5, 2)
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("is_clip", [False, True])
 def test_samples_show_the_validation_split(tmp_path, is_clip):
     root = write_splits(tmp_path / "set", "{}/{}.png", "{}annot/{}.png", street("camvid") % 2, is_clip=is_clip)
-    assert discover(root).has_motion == is_clip
+    assert survey(root).has_motion == is_clip
     vidgen.train(root, tmp_path / "run", steps=1, sets=["data.width=96", "data.height=64"])
     real = images.read_image(tmp_path / "run/samples/step-0000001.png")[-64:, :96]
     assert any(np.array_equal(real, frame.pixels) for frame in open_source(root / "val"))

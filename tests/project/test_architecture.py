@@ -318,7 +318,7 @@ def test_nothing_new_builds_on_what_is_kept_for_stored_models(sources: list[Sour
 
     current = [source for source in sources if not is_kept(source.name)]
     users = {source.name for source in current if any(is_kept(item.target) for item in source.imports(KNOWN))}
-    assert users == {"vidgen.data.clips", "vidgen.data.street", "vidgen.training.train", "vidgen.vid2vid.kinds"}
+    assert users == {"vidgen.data.clips", "vidgen.data.street", "vidgen.training.preparation", "vidgen.vid2vid.kinds"}
 
 
 def test_the_recurrence_and_its_training_ask_for_no_kind_of_generator(sources: list[Source]) -> None:
@@ -327,6 +327,12 @@ def test_the_recurrence_and_its_training_ask_for_no_kind_of_generator(sources: l
     for source in shared:
         assert not [node.lineno for node in source.nodes if dotted(node).endswith("config.generator")], source.name
         assert not [item for item in source.imports(KNOWN) if ".generators" in item.target], source.name
+
+
+def test_training_asks_for_no_kind_of_generator(sources: list[Source]) -> None:
+    for source in (source for source in sources if source.name.startswith("vidgen.training.")):
+        assert not [item for item in source.imports(KNOWN) if "vid2vid" in item.target], source.name
+        assert not [node.lineno for node in source.nodes if dotted(node).endswith("generator.kind")], source.name
 
 
 def test_the_training_loop_names_no_translator_and_no_file_format(sources: list[Source]) -> None:

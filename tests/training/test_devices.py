@@ -220,7 +220,7 @@ def test_the_flow_network_trains(device, data, tmp_path):
 
 
 def test_a_dry_run_does_not_build_a_network_that_is_too_large(device, tmp_path, monkeypatch):
-    monkeypatch.setattr("vidgen.training.train.available_megabytes", lambda: 0)
+    monkeypatch.setattr("vidgen.training.dry_run.available_megabytes", lambda: 0)
     config = tiny.write_config(tmp_path, tiny.write_data(tmp_path / "data"))
     assert "seconds" not in vidgen.train(config, tmp_path / "run", dry_run=True, device=device)
 

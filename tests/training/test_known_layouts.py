@@ -25,9 +25,10 @@ from tests.folder_layouts import (
     write_layout,
 )
 from tests.paired_scenes import gray
-from vidgen.data.discovery import find_split
+from vidgen.data.survey import find_split, survey
 from vidgen.training import recipes
-from vidgen.training.train import _needs_full_generator, _suited
+from vidgen.training.plan import Request, final_recipe
+from vidgen.training.train import _initial_model
 
 PINNED = Path(__file__).parents[1] / "fixtures/layouts.json"
 
@@ -36,6 +37,7 @@ def pair(source: str, target: str, given=GRAY, wanted=COLOR) -> dict:
     return {f"{source}/{{}}.png": given, f"{target}/{{}}.png": wanted}
 
 
+LARGE_STILLS = STILLS.repeat(2, axis=1).repeat(2, axis=2)
 STREETS = {f"{role}/{clip}/{{}}.png": each for clip in "ab" for role, each in (("images", COLOR), ("labels", street_maps()))}
 LABELED = pair("labels", "images", street_maps())
 PAIRS = pair("train_A", "train_B")
@@ -86,7 +88,7 @@ LAYOUTS = {
     "numbered stills": pair("source", "target", gray(STILLS), STILLS),
     "named stills": {"source/{word}.png": gray(STILLS), "target/{word}.png": STILLS},
     "stills with endings": {"source/{word}_in.png": gray(STILLS), "target/{word}_out.png": STILLS},
-    "stills of several sizes": pair("source", "target", of_several_sizes(gray(STILLS)), of_several_sizes(STILLS)),
+    "stills of several sizes": pair("source", "target", of_several_sizes(gray(LARGE_STILLS)), of_several_sizes(LARGE_STILLS)),
     "frames with other names": {"source/plate.100{}.png": GRAY, "target/comp_{}.png": COLOR},
     "two halves": {f"{split}/{{}}.png": np.concatenate([GRAY, COLOR], axis=2)[:, :, 32:160] for split in ("train", "val")},
     "rendered drives": RENDERED,
@@ -121,10 +123,8 @@ CASES = {name: (files, {}) for name, files in LAYOUTS.items()} | CALLS
 
 
 def chosen_recipe(material: Path, *, target=None, texture=False, sets=(), init=None) -> recipes.Recipe:
-    init = init and Path(init)
-    recipe = _suited(recipes.choose(material, target=target, texture=texture), material, sets, init, target)
-    is_full = recipe.configuration == recipes.OF_LABELS and _needs_full_generator(recipe.settings(sets), None, init)
-    return recipe.with_full_generator() if is_full else recipe
+    request = Request(sets, init=init and Path(init), texture=texture)
+    return final_recipe(survey(material, target), request, _initial_model(request.initial_weights))
 
 
 def resolved(name: str) -> dict:
@@ -135,9 +135,10 @@ def resolved(name: str) -> dict:
         (root / "drives.json").write_text('{"format": "rendered drives 1"}')
     options = {key: root / value if key in ("material", "target") else value for key, value in options.items()}
     recipe = chosen_recipe(options.pop("material", root), **options)
+    assert bool(recipe.doubts) == (name in ("takes a and b", "videos of one scene"))
     result = {"configuration": recipe.configuration, "values": recipe.values}
     if name in LAYOUTS and files is not RENDERED:
-        result["data set"] = find_split(root, "train").model_dump(mode="json", exclude_defaults=True)
+        result["data set"] = find_split(root, "train").data.model_dump(mode="json", exclude_defaults=True)
     return json.loads(json.dumps(result))
 
 

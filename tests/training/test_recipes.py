@@ -12,9 +12,9 @@ import pytest
 from tests.media_clips import write_clip
 from vidgen.commands.train import train
 from vidgen.config import dump
-from vidgen.data.discovery import PhotosError
 from vidgen.data.excerpts import excerpts, footage_of
 from vidgen.data.sequences import find_sequences, find_table
+from vidgen.data.survey import PhotosError
 from vidgen.errors import InputError
 from vidgen.media import images
 from vidgen.media.frames import open_sink
@@ -24,7 +24,6 @@ from vidgen.scene.footage import Footage
 from vidgen.training import recipes
 from vidgen.training.recipes import choose, work_size
 from vidgen.training.settings import load_run_config
-from vidgen.training.train import _suited
 
 
 def pictures(count: int, height: int = 48, width: int = 96, seed: int = 0) -> list[np.ndarray]:
@@ -211,20 +210,6 @@ def test_the_footage_of_a_longer_clip_has_no_gaps(tmp_path: Path) -> None:
 def test_the_batch_grows_with_the_micro_batch_unless_both_are_set(tmp_path: Path) -> None:
     recipe, two = choose(write_labeled(tmp_path / "clip.mkv")), "train.micro_batch_size=2"
     assert [recipe.settings(sets).train.batch_size for sets in ([], [two], [two, "train.batch_size=1"])] == [1, 2, 1]
-
-
-@pytest.mark.parametrize(
-    ("sets", "kind"),
-    [
-        (["model.kind=sims"], "sims"),
-        (["model.schedule.epochs=3"], "sims"),
-        (["model.features.gan_weight=1"], "vid2vid"),
-        ([], "vid2vid"),
-    ],
-)
-def test_settings_of_sims_choose_it_for_streets(sets: list[str], kind: str) -> None:
-    recipe = recipes.Recipe("streets", recipes.OF_STREETS, {})
-    assert _suited(recipe, Path(), sets, None).settings(sets).model.kind == kind
 
 
 def test_a_resumed_recipe_keeps_its_stored_settings_but_not_its_length(tmp_path: Path) -> None:

@@ -772,7 +772,7 @@ def test_a_dry_run_reports_sizes_and_writes_nothing(config: Path, tmp_path: Path
 def test_a_dry_run_of_a_compact_generator_tells_steps_memory_and_time(
     config: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("vidgen.training.train._MEASURING_SECONDS", 0.0)
+    monkeypatch.setattr("vidgen.training.preparation._MEASURING_SECONDS", 0.0)
     report = train(config, tmp_path / "run", sets=["model.generator={kind: compact, width: 0.25}"], dry_run=True)
     assert report["steps"] == sum(row["steps"] for row in report["stages"])
     assert min(report["memory_mb"], report["seconds"]) > 0

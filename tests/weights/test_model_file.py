@@ -141,7 +141,7 @@ def test_unknown_training_options_do_not_matter_to_a_model(tmp_path: Path) -> No
 
 
 def test_a_run_is_not_resumed_with_another_pretrained_network(tmp_path: Path) -> None:
-    from vidgen.training.train import check_same_networks
+    from vidgen.training.resuming import check_same_networks
 
     before = ModelCard(_card().model, {}, None, (16, 16), {"vgg19": "a" * 64})
     now = ModelCard(_card().model, {}, None, (16, 16), {"vgg19": "b" * 64})
@@ -150,7 +150,7 @@ def test_a_run_is_not_resumed_with_another_pretrained_network(tmp_path: Path) ->
 
 
 def test_a_run_is_not_resumed_with_other_classes_in_the_places_of_its_own() -> None:
-    from vidgen.training.train import check_same_classes
+    from vidgen.training.resuming import check_same_classes
 
     def card(*values: int) -> ModelCard:
         names = tuple(f"id {value}" for value in values)

@@ -11,6 +11,8 @@ from vidgen.progress import duration
 from vidgen.system.platforms import quoted
 
 _MAX_RUNS = 10
+_LISTED_APART = ("stages", "reasons", "warnings")
+"""Of a dry run; the last two are logged."""
 _DOUBTS = {"lost": "probably lost or out of view", "overlooked": "not found on every person or vehicle"}
 
 
@@ -90,7 +92,7 @@ def plan(result: Mapping[str, Any]) -> str:
         f"  {row['steps']} steps of {row['clip']}: {row['stage']} ({row['activations_mb']} MB of activations)"
         for row in result["stages"]
     ]
-    return "\n".join([summarize({name: value for name, value in result.items() if name != "stages"}), *stages])
+    return "\n".join([summarize({name: value for name, value in result.items() if name not in _LISTED_APART}), *stages])
 
 
 def summarize(result: Mapping[str, Any], indent: int = 0) -> str:

@@ -69,7 +69,7 @@ class CheckConfiguration(Task):
             found = preflight.find_problems(settings)
             names_other_files = settings.train.init is not None or settings.train.flow != run_settings.FlowSettings()
             if not (found and preflight.lacks_files(settings)) or names_other_files:
-                from vidgen.training.train import problems  # which needs torch
+                from vidgen.training.preparation import problems  # which needs torch
 
                 found += problems(settings)
             if found:

@@ -14,12 +14,12 @@ from pydantic import Field
 from vidgen import durable
 from vidgen.commands.functions import call
 from vidgen.config import load
-from vidgen.data import discovery, inspection, layouts, shards
+from vidgen.data import inspection, layouts, shards
 from vidgen.data.inspection import Inspection
-from vidgen.data.paired_checks import check_pairs
 from vidgen.data.preview import write_preview
-from vidgen.data.sequences import find_sequences, location, paths_of, survey
-from vidgen.data.settings import ConditionSettings, DataSettings, FileInput, source_settings
+from vidgen.data.sequences import location, match_sequences, paths_of
+from vidgen.data.settings import DataSettings, FileInput, source_settings
+from vidgen.data.survey.folders import find_layouts
 from vidgen.errors import InputError, OutputError, PartialFailure
 from vidgen.media import labels, paths
 from vidgen.tasks import Argument, Count, Option, Overwrite, Sets, Task, Unused
@@ -86,7 +86,7 @@ class CheckData(Checked):
             this for each.
         """
         if self.config is None:
-            found = [_with_pairs_checked(inspection.inspect(data, is_guess=True)) for data in inspection.guess(self.root)]
+            found = [inspection.inspect_layout(layout) for layout in find_layouts(self.root)]
         else:
             found = [inspection.inspect(_configured(self.root, self.config, self.set), is_guess=False)]
         report = _as_dict(found[0]) if len(found) == 1 else {"root": str(self.root), "parts": [_as_dict(part) for part in found]}
@@ -108,23 +108,6 @@ class CheckData(Checked):
 def check(root: Path, **options: Any) -> dict[str, Any]:
     """See `CheckData`."""
     return call(CheckData, root=root, **options)
-
-
-def _with_pairs_checked(found: Inspection) -> Inspection:
-    """Add which folder of images training translates, its doubts about those pairs, and the folders that it leaves out."""
-    data = found.settings
-    source = discovery.paired_input(data)
-    found.notes += [discovery.describe_unread(data, folder) for folder in data.condition.pictures if folder != source]
-    if source is None:
-        return found
-    found.translates = discovery.describe_pair(data, source)
-    if not found.faults:
-        pairs = find_sequences(data.model_copy(update={"condition": ConditionSettings(pictures=(source,))}))
-        try:
-            found.notes += check_pairs(pairs, are_consecutive=discovery.are_consecutive(pairs))
-        except InputError as error:
-            found.faults.append(str(error))
-    return found
 
 
 def _configured(root: Path, config: Path, sets: Sequence[str]) -> DataSettings:
@@ -224,7 +207,7 @@ class PackData(Checked):
             InputError: training would refuse the data.
         """
         if self.config is None:
-            found = inspection.guess(self.root)
+            found = [layout.data for layout in find_layouts(self.root)]
             if len(found) > 1 and found[0].flow is None:
                 names = ", ".join(str(part.root) for part in found)
                 apart = len({part.root for part in found}) > 1
@@ -241,7 +224,7 @@ class PackData(Checked):
             )
         roles: dict[str, dict[str, str | Path]] = {}
         for part in (settings, *(source_settings(settings, source) for source in settings.sources.values())):
-            found_part = survey(part)
+            found_part = match_sequences(part)
             if found_part.faults:
                 raise found_part.faults[0]
             maps, folder = found_part.sequences[0].labels, part.condition.labels and part.condition.labels.folder

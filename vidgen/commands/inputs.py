@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vidgen import config, file_types
+from vidgen.data.wildcards import is_expanded
 from vidgen.errors import ConfigError, InputError
 from vidgen.jobs.clips import is_still_image
 from vidgen.media import paths
@@ -77,6 +78,8 @@ def check_training(path: Path | None) -> None:
         InputError, ConfigError: it does not; the hint has similar names.
     """
     if path is None or os.path.lexists(paths.expanded(path)) or config.find(path) != path:
+        return
+    if is_expanded(Path(paths.expanded(path))):  # a pattern, which training expands
         return
     near = difflib.get_close_matches(path.as_posix(), config.shipped(), n=1)
     if near:

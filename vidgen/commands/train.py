@@ -26,7 +26,7 @@ class Train(Compute):
     """Train a model on your own clips, or from a configuration file.
 
     For a CLIP, or a FOLDER of clips or frames, all settings are chosen automatically, and label maps from 'vidgen label' are used.
-    A FOLDER with train_A and train_B, or source and target, is paired video: the model learns to translate the one into the other.
+    A FOLDER with two versions of the same frames, such as input and target, is paired video: the model learns to translate them.
     CONFIG is a YAML file or the name of an included configuration ('vidgen config list').
     """
 

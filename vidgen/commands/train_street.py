@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from vidgen import durable, looks
+from vidgen.data.survey import survey
 from vidgen.errors import CheckpointError, InputError
 from vidgen.labeling import street
 from vidgen.labeling.street.shots import write_shots
@@ -47,7 +48,7 @@ def fine_tune(footage: Path, out: Path, **options: Any) -> dict[str, Any]:
     if not shots.is_dir():
         with preparing_within(started, options["time_limit_seconds"]), on_device(options["device"]):
             _prepare(footage, sources, shots)
-    result = train(recipes.for_shots(shots, LOOK), out, started=started, **options)
+    result = train(recipes.for_shots(survey(shots), LOOK), out, started=started, **options)
     folder.remove_shots(keep=shots)
     return result
 

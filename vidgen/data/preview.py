@@ -8,7 +8,8 @@ from pathlib import Path
 import numpy as np
 
 from vidgen.data import inspection
-from vidgen.data.sequences import survey
+from vidgen.data.sequences import match_sequences
+from vidgen.data.survey.folders import find_layouts
 from vidgen.imaging import conditions, edge_maps
 from vidgen.media import labels
 from vidgen.media.frames import Frame, FrameSource
@@ -25,8 +26,9 @@ def write_preview(root: Path, out: Path, num_columns: int, *, of_edge_maps: bool
         the number of rows.
     """
     rows = []
-    for settings in inspection.guess(root):
-        found = survey(settings)
+    for layout in find_layouts(root):
+        settings = layout.data
+        found = match_sequences(settings)
         if not found.sequences:
             raise found.faults[0]
         if of_edge_maps:

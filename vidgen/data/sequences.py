@@ -17,7 +17,7 @@ from pathlib import Path
 
 import numpy as np
 
-from vidgen.data import layouts, shards
+from vidgen.data import layouts, shards, wildcards
 from vidgen.data.settings import DataSettings, FileInput, label_table, parse_range, source_settings
 from vidgen.data.stills import HalfSource, Side, find_stills, is_excluded, match_names, read_excluded, several_drawings
 from vidgen.errors import ConfigError, InputError, VidgenError
@@ -107,7 +107,7 @@ class Sequence:
 
 
 @dataclass(frozen=True)
-class Survey:
+class Matches:
     """The usable sequences of a data set, and the errors that training would raise.
 
     Attributes:
@@ -125,7 +125,7 @@ def find_sequences(settings: DataSettings) -> list[Sequence]:
     Raises:
         InputError: a folder is missing, names, numbers or frame counts do not match, or no sequences remain.
     """
-    found = survey(settings)
+    found = match_sequences(settings)
     if found.faults:
         raise found.faults[0]
     return found.sequences
@@ -139,11 +139,11 @@ def validation_of(settings: DataSettings) -> DataSettings | None:
     return whole.model_copy(update={"split": "val"}) if layouts.read_split(settings.layout, settings.root, "val") else None
 
 
-def survey(settings: DataSettings) -> Survey:
+def match_sequences(settings: DataSettings) -> Matches:
     """Like `find_sequences`, but collects all errors that can be found without decoding frames."""
     if settings.unpaired:
-        real, shown = (survey(settings.side(folder)) for folder in (settings.target, *settings.condition.pictures))
-        return Survey(real.sequences, real.faults + shown.faults, real.unpaired)
+        real, shown = (match_sequences(settings.side(folder)) for folder in (settings.target, *settings.condition.pictures))
+        return Matches(real.sequences, real.faults + shown.faults, real.unpaired)
     faults: list[VidgenError] = []
     roles = [FileInput("target", "picture", settings.target)]
     roles += [item for item in settings.condition.file_inputs if item.folder is not None]
@@ -154,34 +154,30 @@ def survey(settings: DataSettings) -> Survey:
         except VidgenError as error:
             faults.append(error)
     if faults:
-        return Survey([], faults, _opened(settings, roles, found, {name for files in found.values() for name in files}))
+        return Matches([], faults, _opened(settings, roles, found, {name for files in found.values() for name in files}))
     if settings.pairs != "sequences":
         try:
-            found = _chosen(settings, found)
+            found = _named_stills(settings, found)
         except VidgenError as error:
-            return Survey([], [error])
-        if "sketch" in found:
-            found["target"], found["sketch"] = several_drawings(found["target"], found["sketch"])
-        found = match_names(found)
-    names = list(found["target"])
-    for role in roles[1:]:
-        mismatch = _unmatched(settings, names, role, list(found[role.name]))
-        faults += [mismatch] if mismatch is not None else []
-    names = [name for name in names if all(name in files for files in found.values())]
+            return Matches([], [error])
+    return _match_by_name(settings, roles, found)
+
+
+def _named_stills(settings: DataSettings, found: Mapping[str, Mapping[str, Path]]) -> dict[str, dict[str, Path]]:
+    """The stills to use, by the names that they share with their partners."""
+    chosen = _chosen(settings, found)
+    if "sketch" in chosen:
+        chosen["target"], chosen["sketch"] = several_drawings(chosen["target"], chosen["sketch"])
+    return match_names(chosen)
+
+
+def _match_by_name(settings: DataSettings, roles: Listed[FileInput], found: Mapping[str, Mapping[str, Path]]) -> Matches:
+    """Open the selected sequences that all roles have."""
+    mismatches = (_unmatched(settings, list(found["target"]), role, list(found[role.name])) for role in roles[1:])
+    faults: list[VidgenError] = [mismatch for mismatch in mismatches if mismatch is not None]
+    names = [name for name in found["target"] if all(name in files for files in found.values())]
     unusable = {name for files in found.values() for name in files} - set(names)
-    if settings.sequences is not None:
-        wanted = [names_of.comparable(name) for name in settings.sequences]
-        unknown = [name for name in wanted if name not in found["target"]]
-        if unknown:
-            where = settings.root / settings.target
-            faults.append(ConfigError(f"data.sequences: {unknown[0]!r} is not among {names_of.few(names)} under {where}"))
-        names = [name for name in names if name in wanted]
-    part = parse_range(settings.frames) if settings.frames else slice(None)
-    if settings.pairs != "sequences":
-        if not names[part] and not faults:
-            where = settings.root / settings.target
-            faults.append(InputError(f"{where}: contains {len(names)} images, none in {settings.frames}"))
-        names, part = names[part], slice(None)
+    names, part = _selected(settings, names, found["target"], faults)
     sequences = []
     for name in names:
         try:
@@ -194,7 +190,25 @@ def survey(settings: DataSettings) -> Survey:
         faults = []
     _mention_offsets(sequences)
     _mention_crops(sequences)
-    return Survey(sequences, faults, _opened(settings, roles, found, unusable))
+    return Matches(sequences, faults, _opened(settings, roles, found, unusable))
+
+
+def _selected(
+    settings: DataSettings, names: list[str], targets: Mapping[str, Path], faults: list[VidgenError]
+) -> tuple[list[str], slice]:
+    """The names that `sequences` and `frames` select, and the part of each. Errors are added to `faults`."""
+    where = settings.root / settings.target
+    if settings.sequences is not None:
+        wanted = dict.fromkeys(map(names_of.comparable, settings.sequences))
+        if unknown := [name for name in wanted if name not in targets]:
+            faults.append(ConfigError(f"data.sequences: {unknown[0]!r} is not among {names_of.few(names)} under {where}"))
+        names = [name for name in names if name in wanted]
+    part = parse_range(settings.frames) if settings.frames else slice(None)
+    if settings.pairs == "sequences":
+        return names, part
+    if not names[part] and not faults:
+        faults.append(InputError(f"{where}: contains {len(names)} images, none in {settings.frames}"))
+    return names[part], slice(None)
 
 
 def _opened(
@@ -397,8 +411,10 @@ def paths_of(settings: DataSettings, role: FileInput) -> dict[str, Path]:
         if part.left_out and role.name == "target":
             log.warning("%s: %d images of %s have no label map, and are left out", root, part.left_out, settings.split)
         return part.stills(role.folder)
-    if where.is_file():
+    if where.is_file() or wildcards.names_one_clip(where):
         return {"": where}
+    if wildcards.has_wildcard(root, role.folder):
+        return {names_of.comparable(name): path for name, path in _matching_place(settings, role.folder).items()}
     if not where.is_dir():
         present = [child.name for child in names_of.list_folder(root)]
         raise InputError(
@@ -414,6 +430,14 @@ def paths_of(settings: DataSettings, role: FileInput) -> dict[str, Path]:
     else:
         found = _by_name(where, list_sources(where, nested=False))
     return {names_of.comparable(name): path for name, path in found.items()}
+
+
+def _matching_place(settings: DataSettings, place: str) -> dict[str, Path]:
+    """The clips or stills at a place with wildcards."""
+    if settings.pairs == "sequences":
+        return wildcards.matching_clips(settings.root, place)
+    matches = wildcards.matching_files(settings.root, place).items()
+    return {f"{name}/{inner}".rstrip("/"): file for name, path in matches for inner, file in find_stills(path).items()}
 
 
 def _clips_beside(settings: DataSettings, role: FileInput) -> dict[str, Path]:

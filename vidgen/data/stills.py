@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import re
+import string
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Literal
@@ -76,21 +77,21 @@ def _images_under(folder: Path, seen: set[tuple[int, int]]) -> Iterator[Path]:
 
 
 def match_names(roles: dict[str, dict[str, Path]]) -> dict[str, dict[str, Path]]:
-    """Stills with matching names, after removing a common ending from `_` on in each role, or words for photos and masks, if that
-    helps.
+    """Stills under the names that pair the most of them: as they are, or without what all names of a role have in common.
 
-    For example, `city_01_photo` and `city_01_labels` are paired as `city_01`, and `image_1` and `mask_1` as `1`. Remaining
-    differences are left to the caller.
+    For example, `city_01_photo` and `city_01_labels` are paired as `city_01`, `image_1` and `mask_1` as `1`, and `rain-1` and
+    `1x2` as `1`. Remaining differences are left to the caller.
     """
-    shortened = {role: _without_common_end(found) for role, found in roles.items()}
-    plain = {role: {masks_beside.plain_name(name): path for name, path in found.items()} for role, found in roles.items()}
-    return next((names for names in (roles, shortened, plain) if _agree(names, roles)), shortened)
-
-
-def _agree(names: Mapping[str, Mapping[str, Path]], roles: Mapping[str, Mapping[str, Path]]) -> bool:
-    """Whether all roles have the same names, and as many as before they were changed."""
-    first = next(iter(names.values()))
-    return all(found.keys() == first.keys() and len(found) == len(roles[role]) for role, found in names.items())
+    best, most_shared = roles, -1
+    for rename in (dict, _without_common_end, _without_role_words, _without_affixes):
+        renamed = {role: rename(found) for role, found in roles.items()}
+        first, *others = renamed.values()
+        num_shared = len(set(first).intersection(*others))
+        if num_shared > most_shared and all(len(found) == len(roles[role]) for role, found in renamed.items()):
+            best, most_shared = renamed, num_shared
+        if all(len(found) == most_shared for found in roles.values()):
+            break
+    return best
 
 
 def several_drawings(targets: Mapping[str, Path], drawings: Mapping[str, Path]) -> tuple[dict[str, Path], dict[str, Path]]:
@@ -131,11 +132,34 @@ def is_excluded(name: str, excluded: frozenset[str]) -> bool:
 
 
 def _without_common_end(found: dict[str, Path]) -> dict[str, Path]:
-    ends = zip(*(reversed(name) for name in found), strict=False)
-    common = "".join(letters[0] for letters in itertools.takewhile(lambda letters: len(set(letters)) == 1, ends))[::-1]
-    start = common.find("_")
-    length = len(common) - start if start >= 0 else 0
-    return {name[: len(name) - length]: path for name, path in found.items()}
+    """Remove the ending from `_` on that all names have."""
+    _, mark, rest = common_end(list(found)).partition("_")
+    return {name.removesuffix(mark + rest): path for name, path in found.items()}
+
+
+def _without_role_words(found: dict[str, Path]) -> dict[str, Path]:
+    return {masks_beside.plain_name(name): path for name, path in found.items()}
+
+
+def _without_affixes(found: dict[str, Path]) -> dict[str, Path]:
+    """Remove the start and the end that all file names have, but no part of a number."""
+    stems = [name.rpartition("/")[2] for name in found]
+    start, end = common_start(stems).rstrip(string.digits), common_end(stems).lstrip(string.digits)
+    return {
+        name.removesuffix(stem) + stem.removeprefix(start).removesuffix(end): path
+        for (name, path), stem in zip(found.items(), stems, strict=True)
+    }
+
+
+def common_start(names: Sequence[str]) -> str:
+    """Return the characters with which all names begin."""
+    columns = itertools.takewhile(lambda letters: len(set(letters)) == 1, zip(*names, strict=False))
+    return "".join(letters[0] for letters in columns)
+
+
+def common_end(names: Sequence[str]) -> str:
+    """Return the characters with which all names end."""
+    return common_start([name[::-1] for name in names])[::-1]
 
 
 class HalfSource(MappedSource):

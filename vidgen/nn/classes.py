@@ -6,9 +6,9 @@ import logging
 from contextlib import suppress
 from pathlib import Path
 
-from vidgen.data.discovery import find_split
 from vidgen.data.sequences import Sequence, find_sequences, find_table
 from vidgen.data.settings import DataSettings
+from vidgen.data.survey import find_split
 from vidgen.errors import ConfigError, InputError
 from vidgen.media import labels
 from vidgen.media.frames import FrameSource
@@ -96,5 +96,5 @@ def _label_sources(root: Path) -> list[FrameSource]:
     sources: list[FrameSource] = []
     for split in ("train", "val", "test"):
         with suppress(InputError):  # there is no such split, or it has faults, which matter only to those who read it
-            sources += [each.inputs["labels"] for each in find_sequences(find_split(root, split)) if "labels" in each.inputs]
+            sources += [each.inputs["labels"] for each in find_sequences(find_split(root, split).data) if "labels" in each.inputs]
     return sources

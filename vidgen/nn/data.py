@@ -13,9 +13,9 @@ from torch.utils.data import Dataset
 from flow.engines import create_engine
 from vidgen import config
 from vidgen.data.clips import Clips
-from vidgen.data.discovery import find_split
 from vidgen.data.sequences import find_sequences
 from vidgen.data.settings import DataSettings
+from vidgen.data.survey import find_split
 from vidgen.errors import ConfigError, InputError
 from vidgen.media import paths
 from vidgen.media.labels import LabelTable
@@ -120,7 +120,10 @@ class ClipDataset(Dataset[dict[str, Tensor]]):
 
 
 def _settings(root: Path, split: str, size: tuple[int, int] | None, fit: str, cache_mb: int) -> DataSettings:
-    values = find_split(root, split).model_dump(mode="json")
+    layout = find_split(root, split)
+    for doubt in filter(None, (*layout.doubts, layout.direction_doubt)):
+        log.warning("%s", doubt)
+    values = layout.data.model_dump(mode="json")
     values |= {"fit": fit, "cache_mb": cache_mb}
     if size is not None:
         values["height"], values["width"] = size

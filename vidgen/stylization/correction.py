@@ -17,7 +17,6 @@ import cv2
 import numpy as np
 
 from vidgen import progress
-from vidgen.data.paired_detail import gains_by_reducing
 from vidgen.errors import InputError
 from vidgen.media.frames import FrameSource
 from vidgen.media.images import write_png
@@ -35,9 +34,9 @@ NUM_STEPS = 500
 _STEPS_OF_RECIPE = 2500
 _FIRST_SHARE = 0.7
 """Of the steps or the time, for the key frames alone."""
-_OF_DATA = (
-    "data.condition.pictures=[frames]",
-    "data.target=styled",
+_OF_BOTH_TRAININGS = (
+    "model.num_input_frames=2",
+    "data.max_kept_frames=null",
     "data.paired_video.num_held_out=0",
     "data.paired_video.is_checked=false",
 )
@@ -87,29 +86,24 @@ class CorrectedClip:
     def learned(self, *, steps: int, time_limit_seconds: float | None, **options: Any) -> Iterator[Path]:
         """Give the model file, which exists inside the `with` block; `options` are the seed and those of `train`."""
         crop = min(_CROP, min(self._source.size) // _SIZE_MULTIPLE * _SIZE_MULTIPLE)
-        flow_width, flow_height = recipes.flow_size(self._source.size)
-        pairs = {index: (self._source.read(index, index + 1)[0].pixels, key) for index, key in self._keys.items()}
-        of_size = (
-            f"model.generator.flow_width={flow_width}",
-            f"model.generator.flow_height={flow_height}",
-            f"model.generator.reduces_frames={gains_by_reducing(pairs.values(), (flow_height, flow_width))}",
-        )
 
-        def train(folder: Path, share: float, *sets: str, init: Path | None = None) -> Path:
+        def train(recipe: recipes.Recipe, folder: Path, share: float, *sets: str, init: Path | None = None) -> Path:
             length = f"train.stretch={share * steps / _STEPS_OF_RECIPE}"
             limit = None if time_limit_seconds is None else share * time_limit_seconds
             given = {"crop": crop, "init": init, "time_limit_seconds": limit, **options}
-            return trained_in(folder, recipes.OF_PAIRS, [*_OF_DATA, *of_size, length, *sets], **given)
+            return trained_in(folder, recipe, [*_OF_BOTH_TRAININGS, length, *sets], **given)
 
         stretches = self._stretches()
         with tempfile.TemporaryDirectory(prefix="vidgen-keyframes-") as temporary:
             first, second = Path(temporary, "keys"), Path(temporary, "neighbors")
-            for index, (frame, key) in pairs.items():
-                _write_pair(first, f"{index}.png", frame, key)
-            model = train(first, _FIRST_SHARE if stretches else 1, *_FIRST_TRAINING)
+            for number, (index, key) in enumerate(self._keys.items()):
+                _write_pair(first, f"{number}.png", self._source.read(index, index + 1)[0].pixels, key)
+            chosen = recipes.choose(first / "frames", target=first / "styled")
+            recipe = recipes.Recipe(chosen.name, chosen.configuration, chosen.values)  # without words about temporary folders
+            model = train(recipe, first, _FIRST_SHARE if stretches else 1, *_FIRST_TRAINING)
             if stretches:
                 self._write_neighbors(second, stretches, self._load(model))
-                model = train(second, 1 - _FIRST_SHARE, *_SECOND_TRAINING, init=model)
+                model = train(recipe, second, 1 - _FIRST_SHARE, *_SECOND_TRAINING, init=model)
             yield model
 
     def frames(self, model: Path) -> Iterator[np.ndarray]:

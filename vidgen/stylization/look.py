@@ -7,7 +7,7 @@ import tempfile
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
@@ -16,6 +16,9 @@ from vidgen.errors import Terminated
 from vidgen.imaging.conditions import resize_image
 from vidgen.media.frames import FrameSource
 from vidgen.media.images import write_png
+
+if TYPE_CHECKING:
+    from vidgen.training.recipes import Recipe
 
 _CONFIGURATION, NUM_STEPS = "pix2pix/keyframes", 800
 _MOST_PIXELS = 960 * 540
@@ -36,7 +39,7 @@ def learned_look(source: FrameSource, keys: Mapping[int, np.ndarray], *, steps: 
         yield trained_in(folder, _CONFIGURATION, [f"train.stretch={steps / NUM_STEPS}"], crop=crop, seed=seed, **options)
 
 
-def trained_in(folder: Path, configuration: str, sets: Sequence[str], *, crop: int, seed: int, **options: Any) -> Path:
+def trained_in(folder: Path, configuration: str | Recipe, sets: Sequence[str], *, crop: int, seed: int, **options: Any) -> Path:
     """Train on the pairs in a temporary folder, and return the model file, which lies there too; `options` are those of `train`."""
     from vidgen.training.train import train
     from vidgen.weights.files import pack

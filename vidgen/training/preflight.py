@@ -11,7 +11,7 @@ from pathlib import Path
 from vidgen import config, translators
 from vidgen.data import shards
 from vidgen.data.sequences import Sequence as Clip
-from vidgen.data.sequences import find_table, survey
+from vidgen.data.sequences import find_table, match_sequences
 from vidgen.errors import CheckpointError, ConfigError, InputError, VidgenError
 from vidgen.media import labels, paths
 from vidgen.media.label_names import is_street, nearest_classes
@@ -49,7 +49,7 @@ def find_problems(settings: RunSettings) -> list[VidgenError]:
     """List the faults of the data and the missing weights files. A label table that does not fit only gives a warning."""
     found: list[VidgenError] = []
     try:
-        data = survey(settings.data)
+        data = match_sequences(settings.data)
         found += data.faults
         if data.sequences:
             check_label_table(settings, data.sequences, find_table(settings.data, data.sequences))

@@ -1,38 +1,38 @@
-"""A configuration for your own clips, chosen by looking at them. Needs no torch."""
+"""The configuration for some clips, chosen from their survey. Only `choose` opens a clip. Needs no torch.
+
+Each kind of data has a default recipe. An initial model names its own instead, in `ModelConfig.recipes`.
+"""
 
 from __future__ import annotations
 
 import logging
 import math
 import os
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
 from vidgen import config, file_types
-from vidgen.data.discovery import Found, describe_pair, describe_unread, discover
-from vidgen.data.paired_detail import gains_by_reducing
-from vidgen.data.rendered import files as rendered
-from vidgen.data.sequences import Sequence as Clip
-from vidgen.data.sequences import find_sequences, find_table
 from vidgen.data.settings import DataSettings
+from vidgen.data.sizes import flow_size, nearest_size
+from vidgen.data.survey import Survey, survey
+from vidgen.data.survey.layout import describe_pair, describe_unread
+from vidgen.data.wildcards import is_expanded
 from vidgen.errors import ConfigError, InputError
 from vidgen.media import paths
-from vidgen.media.frames import FrameSource
-from vidgen.media.labels import LabelTable
-from vidgen.media.sampling import spread_over
 from vidgen.scene.footage import MAX_GROUP
 from vidgen.streets.roles import OBJECTS, Role, role_of
-from vidgen.training.settings import REDUCES_FRAMES, RunSettings, reduced_size, run_schema
+from vidgen.training.settings import REDUCES_FRAMES, RunSettings, run_schema
+from vidgen.translators.settings import ModelConfig
 
 log = logging.getLogger(__name__)
 
 OF_LABELS, OF_EDGES, OF_STILLS = "vid2vid/one_clip_lean", "vid2vid/one_clip", "pix2pixhd/stills"
 """The included configurations to choose from."""
 OF_STREETS, OF_RETOUCHING = "vid2vid/street_enhancer", "sims/street"
-OF_RENDERED_DRIVES, OF_FILMED_DRIVES = "vid2vid/street_gan", "vid2vid/street_gan_tuning"
-OF_RENDERED_TRUTH, OF_FILMED_TEXTURES = "vid2vid/street_hd", "vid2vid/street_hd_tuning"
+OF_RENDERED_DRIVES = "vid2vid/street_gan"
 OF_PAIRS, OF_TEXTURED_PAIRS = "vid2vid/paired", "vid2vid/paired_texture"
 _STREET_CANVASES = 96
 _STREET_STILL_EPOCHS = 2000
@@ -53,15 +53,17 @@ _CROP_PIXELS, _MOST_PIXELS = 256 * 144, 480 * 272
 _SIDES = range(96, 801, 16)
 _TWO_SCALE_STEP = 32
 """The sides of a compact generator with two scales are multiples of this."""
+_WHY_ANOTHER_MODEL = "the recipe made for such data is not used, since the initial model or the settings belong to another one"
+_MOTION_OF_STREETS = "its videos get their motion from the geometry of their label maps"
+_WILDCARD = re.compile(r"[._ -]*(%0?\d*d\b|\*)[._ -]*")
 _ROUNDING = 0.05
 """Change of the aspect that comes from rounding the sides."""
 _MANY_CLIPS = 4
 _MOST_KEPT, _MOST_DECODED = 1500, 4e9
 _PAIRS_BYTES, _BYTES_PER_PAIR_OF_PIXELS = 2 << 30, 6
 """Memory for the frames of paired video, which are kept at their full size."""
-_FLOW_PIXELS, _FLOW_SIDES = 448 * 256, range(128, 769, 32)
-"""The size at which a model of paired video estimates its flow."""
-_NUM_COMPARED_PAIRS = 3
+_PAIRS_CROP, _PAIRS_CROP_STEP = 96, 16
+"""The side of the crops in the recipes for paired video, and the step by which it is reduced for smaller pictures."""
 
 
 @dataclass(frozen=True)
@@ -76,6 +78,9 @@ class Recipe:
         notes: what else was noticed, a line each.
         is_stored: whether `configuration` is the file of a run instead.
         other_inputs: folders of further inputs that the data have.
+        doubts: what may not be as the user meant it, a line each.
+        direction_doubt: the warning for paired video if nothing says which side is the input.
+        folder: the folder in which the clips and their roles were found; None if they were given.
     """
 
     name: str
@@ -85,35 +90,43 @@ class Recipe:
     notes: tuple[str, ...] = ()
     is_stored: bool = False
     other_inputs: tuple[str, ...] = ()
+    doubts: tuple[str, ...] = ()
+    direction_doubt: str | None = None
+    folder: Path | None = None
 
     def reasons(self, settings: RunSettings) -> tuple[str, ...]:
         """What was chosen and why, one line each, for the final `settings` of the run."""
         sides = "mirrored too" if settings.data.flip else "never mirrored, since left and right differ in a clip"
         size = f"{settings.data.width}x{settings.data.height}" if settings.data.width else "the full size"
-        if (reduced := reduced_size(settings)) is not None:
+        if (reduced := settings.model.learning_size()) is not None:
             kept = f"it keeps the input's detail, and enlarges only its changes; {REDUCES_FRAMES}=false learns at the full size"
             return self.material, *self.notes, f"it learns at {reduced[1]}x{reduced[0]}, {sides}", kept
         return self.material, *self.notes, f"it learns at {size}, {sides}"
 
     def warnings(self, settings: RunSettings) -> list[str]:
-        """Name each folder of inputs that a run with these `settings` does not read."""
+        """The doubts about the data, and each folder of inputs that a run with these `settings` does not read."""
         read = {item.folder for item in settings.data.condition.file_inputs}
-        return [describe_unread(settings.data, folder) for folder in self.other_inputs if folder not in read]
+        unread = [describe_unread(settings.data, folder) for folder in self.other_inputs if folder not in read]
+        return [*self.doubts, *unread, *filter(None, [self.direction_doubt])]
 
     def as_started(self, stored: RunSettings, file: Path) -> Recipe:
         """The choice for resuming a run with the configuration `file`: its own settings, unless it learns from other material."""
         now = self.settings()
-        if now.data.root.resolve() != stored.data.root.resolve():
-            return self
-        if _way_of_reading(now) != _way_of_reading(stored):
-            was_read_without_input = now.data.condition.pictures and not stored.data.condition.pictures
-            is_same_data_set = self.notes or (was_read_without_input and stored.data.target in (now.data.target, "."))
-            if not is_same_data_set:  # another clip of that folder
+        is_in_place = now.data.root.resolve() == stored.data.root.resolve()
+        if not is_in_place or _way_of_reading(now) != _way_of_reading(stored):
+            if not self._is_other_reading_of(stored, now):
                 return self
-            target = paths.display(stored.data.target)
-            log.warning("%s: the resumed run keeps its settings, and still learns from %s", paths.display(file), target)
+            learned = describe_pair(stored.data) if stored.data.condition.pictures else f"from {paths.display(stored.data.target)}"
+            log.warning("%s: the resumed run keeps its settings, and still learns %s", paths.display(file), learned)
         length = {f"train.{key}": value for key, value in now.train.model_dump(mode="json", include=_LENGTH_KEYS).items()}
-        return Recipe(self.name, str(file), {"data.root": str(now.data.root), **length}, is_stored=True)
+        root = now.data.root if is_in_place else stored.data.root
+        return Recipe(self.name, str(file), {"data.root": str(root), **length}, is_stored=True)
+
+    def _is_other_reading_of(self, stored: RunSettings, now: RunSettings) -> bool:
+        """Whether a run learns from the same data set as an earlier version read it, and not from another clip in its folder."""
+        if self.folder is None or not (stored.data.root / stored.data.target).resolve().is_relative_to(self.folder.resolve()):
+            return False
+        return bool(self.notes or now.data.condition.pictures or stored.data.condition.pictures)
 
     def with_full_generator(self) -> Recipe:
         """The choice for a run whose generator is not lean."""
@@ -166,7 +179,7 @@ def _covers(changed: str, key: str) -> bool:
 def is_material(path: Path) -> bool:
     """Whether a path leads to clips, rather than to a configuration or a run."""
     kind = file_types.kind_of(path)
-    return kind in ("a video", "an image", "a folder", "a folder of images", "an empty folder")
+    return kind in ("a video", "an image", "a folder", "a folder of images", "an empty folder") or is_expanded(path)
 
 
 def choose(
@@ -194,174 +207,259 @@ def choose(
         PhotosError: the images are not frames of a clip.
         InputError: there is no clip, or none is long enough.
     """
-    path = Path(paths.expanded(where))
-    path = path if path.name not in ("", "..") else Path(os.path.abspath(path))
-    is_rendered = target is None and rendered.options_of(path) is not None
-    found = None if is_rendered else discover(path, None if target is None else Path(paths.expanded(target)))
-    if found is not None and found.data.condition.pictures and paired_generator:
-        return _for_pairs(path, found, OF_TEXTURED_PAIRS if texture else OF_PAIRS)
-    if texture:
-        raise ConfigError(f"`texture`: is for paired video, but {paths.display(path)} is not trained as such")
-    return for_rendered_drives(path) if found is None else _for_clips(path, found, streets)
+    found = survey(where, target)
+    if found.is_paired and not paired_generator:
+        _check_texture(found, texture, is_paired=False)
+        return _for_clips(found, OF_EDGES)
+    return recipe_for(found if streets else replace(found, is_street=False), texture=texture)
 
 
-def _for_pairs(path: Path, found: Found, configuration: str) -> Recipe:
-    """Choose the configuration for images and their targets. Without consecutive frames, the model translates each frame alone."""
-    data, (height, width) = found.data, found.sequences[0].target.size
-    counts = [sequence.num_frames for sequence in found.sequences]
-    values = _values_of_data(data) | {"data.condition.pictures": list(data.condition.pictures)}
-    flow_width, flow_height = flow_size((height, width))
-    values |= {"model.generator.flow_width": flow_width, "model.generator.flow_height": flow_height}
-    if configuration == OF_PAIRS and _can_be_reduced(found.sequences, (flow_height, flow_width)):
-        values[REDUCES_FRAMES] = True
+def recipe_for(
+    found: Survey, *, texture: bool = False, initial: ModelConfig | None = None, rows: int | None = None, sets: Sequence[str] = ()
+) -> Recipe:
+    """Choose the configuration for some data, unless an initial model or the user's settings ask for another kind of model.
+
+    Args:
+        initial, rows: the model that the run starts from, and the height at which it was trained.
+        sets: the user's `key=value` changes.
+
+    Raises:
+        ConfigError, InputError: see `choose`; or the data do not suit the initial model.
+    """
+    _check_texture(found, texture, is_paired=found.is_paired)
+    own = {} if initial is None else initial.recipes()
+    if found.is_rendered:
+        return _for_rendered_drives(found, own.get("rendered_drives", OF_RENDERED_DRIVES))
+    if initial is not None and rows is not None and "filmed_drives" in own:
+        return _for_filmed_drives(found, initial, rows)
+    if found.is_paired:
+        configuration = OF_TEXTURED_PAIRS if texture else _for_own_generator(sets) if initial is None else own.get("pairs")
+        if configuration is not None:
+            return _for_pairs(found, configuration)
+        return _for_clips(found, OF_EDGES, _WHY_ANOTHER_MODEL)
+    if found.is_street and (len(found.sequences) > 1 or not found.has_motion):
+        configuration = _for_streets_with(sets) if initial is None else own.get("streets")
+        if configuration is None:
+            return _for_clips(found, _general_configuration(found, initial), _WHY_ANOTHER_MODEL)
+        recipe = _for_streets(found, OF_STREETS if configuration == OF_RETOUCHING else configuration)
+        return recipe.with_retouching() if configuration == OF_RETOUCHING else recipe
+    return _for_clips(found, _general_configuration(found, initial))
+
+
+def _check_texture(found: Survey, texture: bool, *, is_paired: bool) -> None:
+    if texture and not is_paired:
+        raise ConfigError(f"`texture`: is for paired video, but {paths.display(found.path)} is not trained as such")
+
+
+def _general_configuration(found: Survey, initial: ModelConfig | None = None) -> str:
+    """Return the configuration of a generator that draws any frames from nothing but their condition."""
+    if found.data.condition.labels is None:
+        return OF_EDGES
+    if not found.has_motion:
+        return OF_STILLS
+    return OF_LABELS if initial is None else initial.recipes().get("labeled_clips", _FULL)
+
+
+# --- what the user's settings ask for ---------------------------------------------------------------------------------------
+
+
+def _for_own_generator(sets: Sequence[str]) -> str | None:
+    """Return the recipe for paired video, unless the settings belong to another generator."""
+    changes = _changes_in("model.generator", sets)
+    return OF_PAIRS if not changes or _takes(_model_of(OF_PAIRS).generator, changes) else None
+
+
+def _for_streets_with(sets: Sequence[str]) -> str | None:
+    """Return the recipe for streets that the settings allow. Those that shape a generator ask for one that is trained anew."""
+    changes = _changes_in("model", sets)
+    if not changes:
+        return OF_STREETS
+    if not _takes(_model_of(OF_STREETS), changes):
+        return OF_RETOUCHING
+    return OF_STREETS if changes.keys() <= type(_model_of(OF_RETOUCHING)).model_fields.keys() else None
+
+
+def _changes_in(section: str, sets: Sequence[str]) -> dict[str, str]:
+    """Return the values that are set in a section, by the first part of their key in it."""
+    assignments = ((key.strip(), value.strip()) for key, _, value in (assignment.partition("=") for assignment in sets))
+    inner = ((key.removeprefix(f"{section}."), value) for key, value in assignments if key.startswith(f"{section}."))
+    return {key.partition(".")[0]: value for key, value in inner}
+
+
+def _model_of(configuration: str) -> Any:
+    return config.load(Path(configuration), run_schema()).model
+
+
+def _takes(section: Any, changes: Mapping[str, str]) -> bool:
+    """Whether a section has all the changed keys, and stays what it is."""
+    return changes.keys() <= type(section).model_fields.keys() and changes.get("kind", section.kind) == section.kind
+
+
+# --- the values for each kind of data ---------------------------------------------------------------------------------------
+
+
+def _recipe(found: Survey, configuration: str, values: Mapping[str, Any], material: str, *notes: str) -> Recipe:
+    return Recipe(
+        name_of(found),
+        configuration,
+        values,
+        f"{material} ({configuration})",
+        notes=(*found.notes, *notes),
+        other_inputs=found.other_inputs,
+        doubts=found.doubts,
+        direction_doubt=found.direction_doubt,
+        folder=found.path if found.is_guessed else None,
+    )
+
+
+def _values_of_data(data: DataSettings) -> dict[str, Any]:
+    """Return the keys that say where the targets and their input are."""
+    places = data.model_dump(include={"layout", "target", "pairs", "validation"})
+    values = {"data.root": str(data.root), **{f"data.{key}": value for key, value in places.items()}}
+    if data.sequences is not None:
+        values["data.sequences"] = list(data.sequences)
+    if (labels := data.condition.labels) is not None:
+        values |= {"data.condition.labels.folder": labels.folder, "data.condition.labels.table": labels.table}
+    elif data.condition.pictures:
+        values["data.condition.pictures"] = list(data.condition.pictures)
+    return values
+
+
+def _for_pairs(found: Survey, configuration: str) -> Recipe:
+    """Choose the values for images and their targets. Without consecutive frames, the model translates each frame alone."""
+    sizes, counts = [clip.target.size for clip in found.sequences], [clip.num_frames for clip in found.sequences]
+    flow_width, flow_height = flow_size(sizes[0])
+    values = _values_of_data(found.data) | {"model.generator.flow_width": flow_width, "model.generator.flow_height": flow_height}
     notes = []
+    if found.is_change_coarse and configuration != OF_TEXTURED_PAIRS:
+        values[REDUCES_FRAMES] = True
+    if len(set(sizes)) > 1 and (side := min(map(min, sizes))) < _PAIRS_CROP:
+        side = max(1, side // _PAIRS_CROP_STEP) * _PAIRS_CROP_STEP
+        values |= {"data.crop_width": side, "data.crop_height": side}
+        notes.append(f"its crops have {side}x{side} pixels, which the smallest picture allows")
     if found.has_motion and max(counts) >= MIN_FRAMES:
-        most_pixels = max(math.prod(sequence.target.size) for sequence in found.sequences)
+        most_pixels = max(map(math.prod, sizes))
         values["data.max_kept_frames"] = min(_MOST_KEPT, max(1, _PAIRS_BYTES // (_BYTES_PER_PAIR_OF_PIXELS * most_pixels)))
     else:
         values["model.num_input_frames"] = 1
         notes.append(f"there are no {MIN_FRAMES} consecutive pairs to learn steadiness from, so it translates each frame alone")
-    pairs = f"{sum(counts)} pair{'s' * (sum(counts) > 1)} of {width}x{height}"
-    material = f"{pairs}; the model translates {describe_pair(data)} ({configuration})"
-    return Recipe(_name_of(path), configuration, values, material, tuple(notes), other_inputs=found.other_inputs)
+    clips = f" in {len(counts)} clips" if len(counts) > 1 and found.data.pairs == "sequences" else ""
+    size = f"{sizes[0][1]}x{sizes[0][0]}" if len(set(sizes)) == 1 else "several sizes"
+    material = f"{sum(counts)} pair{'s' * (sum(counts) > 1)} of {size}{clips}; the model translates {describe_pair(found.data)}"
+    return _recipe(found, configuration, values, material, *notes)
 
 
-def _can_be_reduced(clips: Sequence[Clip], size: tuple[int, int]) -> bool:
-    """Whether all pairs have one size, and a few of them show that it is better to learn at `size` (height, width)."""
-    if len({source.size for clip in clips for source in clip.roles}) > 1 or len(clips[0].inputs) > 1:
-        return False
-    places = spread_over([(clip, index) for clip in clips for index in range(clip.num_frames)], _NUM_COMPARED_PAIRS)
-    pairs = (clip.read(index).values() for clip, index in places)
-    return gains_by_reducing(((given.pixels, target.pixels) for target, given in pairs), size)
-
-
-def flow_size(size: tuple[int, int]) -> tuple[int, int]:
-    """Return the (width, height) at which a model of paired video estimates the flow of frames of `size` (height, width)."""
-    return work_size(size, min(_FLOW_PIXELS, size[0] * size[1]), _FLOW_SIDES)
-
-
-def _values_of_data(data: DataSettings) -> dict[str, Any]:
-    """Return the keys that say where the targets are."""
-    places = data.model_dump(include={"layout", "target", "pairs", "validation"})
-    return {"data.root": str(data.root), **{f"data.{key}": value for key, value in places.items()}}
-
-
-def _for_clips(path: Path, found: Found, streets: bool) -> Recipe:
-    """Choose the configuration for a generator that draws frames from nothing but their condition."""
-    data, sequences = found.data, found.sequences
-    sources = [sequence.target for sequence in sequences]
-    counts = [sequence.num_frames for sequence in sequences]
-    if found.has_motion and max(counts) < MIN_FRAMES and _configuration(found, streets) != OF_STREETS:
-        length = f"{counts[0]} frame{'s' if counts[0] > 1 else ''}"
-        raise InputError(f"{paths.display(path)}: has {length}; a clip for training needs at least {MIN_FRAMES}")
-    shown_height, shown_width = sources[0].size
-    width, height = crop_width, crop_height = work_size(sources[0].size)
-    if shown_height * shown_width > 1.5 * _CROP_PIXELS:
-        width, height = work_size(sources[0].size, min(shown_height * shown_width, _MOST_PIXELS))
-    labels, configuration = data.condition.labels, _configuration(found, streets)
-    if configuration == OF_STREETS:
-        width, height = _street_size(sources[0].size)
-    flip = len(sequences) >= _MANY_CLIPS or not found.has_motion
-    values: dict[str, Any] = {
-        **_values_of_data(data),
-        "data.width": width,
-        "data.height": height,
-        "data.flip": flip,
-        "data.max_kept_frames": _frames_to_keep(sources[0]) if found.has_motion else None,
-    }
-    if all(abs(math.log(width * source.size[0] / (height * source.size[1]))) < _ROUNDING for source in sources):
-        values["data.fit"] = "stretch"  # as translation does it
-    if width > crop_width and configuration != OF_STREETS:
+def _for_clips(found: Survey, configuration: str, *notes: str) -> Recipe:
+    """Choose the values for a generator that draws frames from nothing but their condition."""
+    _check_length(found)
+    size, counts = found.sequences[0].target.size, [clip.num_frames for clip in found.sequences]
+    width, height = crop_width, crop_height = work_size(size)
+    if math.prod(size) > 1.5 * _CROP_PIXELS:
+        width, height = work_size(size, min(math.prod(size), _MOST_PIXELS))
+    values = _values_of_frames(found, width, height)
+    if width > crop_width:
         values |= {"data.crop_width": crop_width, "data.crop_height": crop_height}
-    if labels is not None:
-        values |= {"data.condition.labels.folder": labels.folder, "data.condition.labels.table": labels.table}
-        needed = len(counts) * math.ceil(max(counts) / MAX_GROUP)
-        if configuration == OF_LABELS and needed in _FOOTAGE_COUNTS and sum(counts) * shown_height * shown_width <= _MOST_DECODED:
-            values[_FOOTAGE] = needed
-    if configuration == OF_STREETS:
-        values |= _fine_tuning(find_table(data, sequences), library="data")
-    clips = f"{len(counts)} clips, " if len(counts) > 1 and data.pairs == "sequences" else ""
-    reads = "their own edges, since there are no label maps"
-    if labels is not None:
-        reads = "their label maps" if data.layout else f"the label maps in {paths.display(labels.folder)}"
-    elif data.condition.pictures:
-        values |= {"data.condition.pictures": list(data.condition.pictures), "data.condition.edges": None}
-        reads = f"the images in {paths.display(data.condition.pictures[0])}"
-    frames = f"{clips}{sum(counts)} frames of {shown_width}x{shown_height}"
-    material = f"{paths.display(path)}: {frames}; the model reads {reads} ({configuration})"
-    motion = ("its videos get their motion from the geometry of their label maps",) if configuration == OF_STREETS else ()
-    return Recipe(_name_of(path), configuration, values, material, (*found.notes, *motion), other_inputs=found.other_inputs)
+    if found.is_paired:
+        values["data.condition.edges"] = None
+    num_keyframes = len(counts) * math.ceil(max(counts) / MAX_GROUP)
+    if configuration == OF_LABELS and num_keyframes in _FOOTAGE_COUNTS and sum(counts) * math.prod(size) <= _MOST_DECODED:
+        values[_FOOTAGE] = num_keyframes
+    return _recipe(found, configuration, values, _described(found), *notes)
 
 
-def for_rendered_drives(root: Path, configuration: str = OF_RENDERED_DRIVES) -> Recipe:
-    """Choose the configuration for a data set of the street renderer, whose flow and occlusion are known."""
-    plain = Recipe(_name_of(root), configuration, {"data.root": str(root)})
-    drives = find_sequences(plain.settings().data)
-    height, width = (max(2 * _TWO_SCALE_STEP, side - side % _TWO_SCALE_STEP) for side in drives[0].target.size)
-    frames = f"{sum(drive.num_frames for drive in drives)} rendered frames with their true flow"
-    material = f"{paths.display(root)}: {frames}; the model reads their label maps ({configuration})"
-    return replace(plain, values={**plain.values, "data.width": width, "data.height": height}, material=material)
+def _for_streets(found: Survey, configuration: str) -> Recipe:
+    """Choose the values that fine-tune the included street on a labeled data set."""
+    values = _values_of_frames(found, *_street_size(found.sequences[0].target.size)) | _fine_tuning(found, library="data")
+    return _recipe(found, configuration, values, _described(found), _MOTION_OF_STREETS)
 
 
-def for_driving_model(where: Path, rows: int, generator: Mapping[str, Any]) -> Recipe:
-    """Choose the configuration that fine-tunes a model like `street-gan` or `street-hd` on labeled drives.
+def _for_rendered_drives(found: Survey, configuration: str) -> Recipe:
+    """Choose the values for a data set of the street renderer, whose flow and occlusion are known."""
+    height, width = (max(2 * _TWO_SCALE_STEP, side - side % _TWO_SCALE_STEP) for side in found.sequences[0].target.size)
+    frames = f"{sum(drive.num_frames for drive in found.sequences)} rendered frames with their true flow"
+    values = {"data.root": str(found.path), "data.width": width, "data.height": height}
+    return _recipe(found, configuration, values, f"{paths.display(found.path)}: {frames}; the model reads their label maps")
 
-    Args:
-        rows, generator: the height at which that model was trained, and the settings of its generator.
+
+def _for_filmed_drives(found: Survey, initial: ModelConfig, rows: int) -> Recipe:
+    """Choose the values that fine-tune a model of drives, such as `street-gan`, at the height at which it was trained.
 
     Raises:
         InputError: there are no label maps, or no consecutive frames.
     """
-    usual = choose(where, streets=False)
-    if usual.configuration in (OF_EDGES, OF_PAIRS):
-        raise InputError(
-            f"{paths.display(where)}: has no label maps, which the model to be fine-tuned needs",
-            hint="make them first: vidgen label CLIP --street",
-        )
-    if usual.configuration != OF_LABELS:
-        raise InputError(f"{paths.display(where)}: has single photos, but the model to be fine-tuned needs consecutive frames")
-    data = usual.settings().data
-    sequences = find_sequences(data)
-    table = find_table(data, sequences)
-    assert table is not None
-    shown_height, shown_width = sequences[0].target.size
-    values = {key: value for key, value in usual.values.items() if key.startswith("data.") and not key.startswith("data.crop")}
-    configuration = OF_FILMED_TEXTURES if generator["kind"] == "street-hd" else OF_FILMED_DRIVES
-    if configuration == OF_FILMED_DRIVES:
-        values |= {f"model.generator.{key}": value for key, value in generator.items()}
-        values["model.generator.foreground_labels"] = _labels_of(table, Role.TRAFFIC)
+    labels, where = found.data.condition.labels, paths.display(found.path)
+    if labels is None:
+        hint = "make them first: vidgen label CLIP --street"
+        raise InputError(f"{where}: has no label maps, which the model to be fine-tuned needs", hint=hint)
+    if not found.has_motion:
+        raise InputError(f"{where}: has single photos, but the model to be fine-tuned needs consecutive frames")
+    values = {key: value for key, value in _for_clips(found, _FULL).values.items() if not key.startswith("data.crop")}
+    height, width = found.sequences[0].target.size
+    values |= initial.tuning_values(_labels_of(found, Role.TRAFFIC))
     values |= {
-        "data.condition.instances": values["data.condition.labels.folder"],
-        "data.width": _TWO_SCALE_STEP * max(2, round(rows * shown_width / shown_height / _TWO_SCALE_STEP)),
+        "data.condition.instances": labels.folder,
+        "data.width": _TWO_SCALE_STEP * max(2, round(rows * width / height / _TWO_SCALE_STEP)),
         "data.height": rows,
     }
     if validation := values["data.validation"]:
         values["data.validation"] = {**validation, "instances": validation["labels"]}
-    return replace(usual, configuration=configuration, values=values, material=usual.material.replace(OF_LABELS, configuration))
+    why = "the recipe and the height are those of the initial model"
+    return _recipe(found, initial.recipes()["filmed_drives"], values, _described(found), why)
 
 
-def _labels_of(table: LabelTable, *roles: Role) -> list[int]:
-    return [label for label, name in enumerate(table.names) if role_of(name) in roles]
-
-
-def for_shots(root: Path, look: str) -> Recipe:
+def for_shots(found: Survey, look: str) -> Recipe:
     """Choose the configuration that fine-tunes the included street on labeled shots, whose folder holds the model `look`."""
-    plain = Recipe(root.name, OF_STREETS, {"data.root": str(root), "data.width": None, "data.height": None})
-    data = plain.settings().data
-    shots = find_sequences(data)
+    shots = found.sequences
     width, height = _street_size(shots[0].target.size)
-    values = {**plain.values, "data.width": width, "data.height": height, **_fine_tuning(find_table(data, shots), library=look)}
+    values = {"data.root": str(found.path), "data.width": width, "data.height": height, **_fine_tuning(found, library=look)}
     if len({shot.target.size for shot in shots}) == 1:
         values["data.fit"] = "stretch"  # by the rounding of the sides
-    num_frames = sum(shot.num_frames for shot in shots)
-    return replace(plain, values=values, material=f"fine-tuning the street on {num_frames} labeled frames ({OF_STREETS})")
+    material = f"fine-tuning the street on {sum(shot.num_frames for shot in shots)} labeled frames ({OF_STREETS})"
+    return Recipe(found.path.name, OF_STREETS, values, material)
 
 
-def _fine_tuning(table: LabelTable | None, library: str) -> dict[str, Any]:
+def _check_length(found: Survey) -> None:
+    counts = [clip.num_frames for clip in found.sequences]
+    if found.has_motion and max(counts) < MIN_FRAMES:
+        length = f"{counts[0]} frame{'s' if counts[0] > 1 else ''}"
+        raise InputError(f"{paths.display(found.path)}: has {length}; a clip for training needs at least {MIN_FRAMES}")
+
+
+def _values_of_frames(found: Survey, width: int, height: int) -> dict[str, Any]:
+    """Return the keys that say where the frames are, and how they are brought to a working size."""
+    sizes = [clip.target.size for clip in found.sequences]
+    values = _values_of_data(found.data) | {
+        "data.width": width,
+        "data.height": height,
+        "data.flip": len(sizes) >= _MANY_CLIPS or not found.has_motion,
+        "data.max_kept_frames": _frames_to_keep(sizes[0]) if found.has_motion else None,
+    }
+    if all(abs(math.log(width * rows / (height * columns))) < _ROUNDING for rows, columns in sizes):
+        values["data.fit"] = "stretch"  # as translation does it
+    return values
+
+
+def _described(found: Survey) -> str:
+    """Say how many frames there are, and what the model reads."""
+    data, (height, width) = found.data, found.sequences[0].target.size
+    clips = f"{len(found.sequences)} clips, " if len(found.sequences) > 1 and data.pairs == "sequences" else ""
+    reads = "their own edges, since there are no label maps"
+    if data.condition.labels is not None:
+        reads = "their label maps" if data.layout else f"the label maps in {paths.display(data.condition.labels.folder)}"
+    elif found.is_paired:
+        reads = f"the images in {paths.display(data.condition.pictures[0])}"
+    frames = f"{clips}{sum(clip.num_frames for clip in found.sequences)} frames of {width}x{height}"
+    return f"{paths.display(found.path)}: {frames}; the model reads {reads}"
+
+
+def _labels_of(found: Survey, *roles: Role) -> list[int]:
+    return [label for label, name in enumerate(found.class_names) if role_of(name) in roles]
+
+
+def _fine_tuning(found: Survey, library: str) -> dict[str, Any]:
     """Return the changes that make the included street's configuration a short training that starts from it."""
-    assert table is not None
     return {
-        "model.generator.foreground_labels": _labels_of(table, *OBJECTS),
+        "model.generator.foreground_labels": _labels_of(found, *OBJECTS),
         "data.condition.canvas.library": library,
         "data.condition.canvas.num_pairs": _STREET_CANVASES,
         "data.condition.canvas.num_drills": 0,
@@ -379,29 +477,18 @@ def _street_size(size: tuple[int, int]) -> tuple[int, int]:
     return width, height
 
 
-def _configuration(found: Found, streets: bool) -> str:
-    if streets and found.is_street and (len(found.sequences) > 1 or not found.has_motion):
-        return OF_STREETS
-    if found.data.condition.labels is None:
-        return OF_EDGES
-    return OF_LABELS if found.has_motion else OF_STILLS
-
-
 def work_size(size: tuple[int, int], pixels: int = _CROP_PIXELS, lengths: Sequence[int] = _SIDES) -> tuple[int, int]:
     """(width, height) in the shape of frames of `size` (height, width), with about as many pixels as given."""
-    aspect = size[1] / size[0]
-
-    def misfit(width: int, height: int) -> float:
-        return 4 * abs(math.log(width / height / aspect)) + abs(math.log(width * height / pixels))
-
-    return min(((width, height) for width in lengths for height in lengths), key=lambda sides: misfit(*sides))
+    return nearest_size(size, pixels, lengths)
 
 
-def _frames_to_keep(source: FrameSource) -> int:
+def _frames_to_keep(size: tuple[int, int]) -> int:
     """Number of frames to keep in memory: fewer for large frames, which take long to decode."""
-    height, width = source.size
-    return max(100, min(_MOST_KEPT, int(_MOST_DECODED / (height * width))))
+    return max(100, min(_MOST_KEPT, int(_MOST_DECODED / math.prod(size))))
 
 
-def _name_of(path: Path) -> str:
-    return (path.stem if path.is_file() else path.name) or "clip"
+def name_of(found: Survey) -> str:
+    """Return the name of a run on some clips: that of their folder or file, without suffix, cut or pattern."""
+    path = Path(paths.split_cut(os.fspath(found.path))[0])
+    is_file = not found.is_guessed and (path.suffix.lower() in file_types.VIDEOS | file_types.IMAGES or paths.is_pattern(path.name))
+    return _WILDCARD.sub("", path.stem if is_file else path.name) or "clip"

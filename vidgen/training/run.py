@@ -2,10 +2,12 @@
 
 A run folder has `config.yaml` (resolved), `metrics.jsonl` (one line per step), `samples/`, `checkpoints/`,
 `run.lock` and, if frames are held out, `best.safetensors`. A run on paired video ends with `comparison.png`.
+If its configuration was chosen for some clips, `plan.json` says why.
 """
 
 from __future__ import annotations
 
+import json
 import math
 import os
 import re
@@ -18,11 +20,13 @@ from typing import Any
 from vidgen import config, durable, translators
 from vidgen.data.clips import Clips
 from vidgen.durable.inputs import InputFiles
-from vidgen.errors import ConfigError, OutputError, printable
+from vidgen.errors import ConfigError, InputError, OutputError, printable
+from vidgen.media import paths
 from vidgen.media.label_names import lineage
 from vidgen.media.labels import LabelTable
 from vidgen.training.history import read_history
 from vidgen.training.loop import rescaled
+from vidgen.training.plan import Plan
 from vidgen.training.settings import OWN_FOLDER, SHOTS, RunSettings, load_run_config
 from vidgen.translators.base import Networks, Translator
 from vidgen.translators.settings import DataFacts
@@ -118,6 +122,7 @@ def ending_in_time(settings: RunSettings, clips: Clips | None) -> RunSettings:
 
 _SAMPLE = re.compile(r"step-[0-9]{7,18}\.(png|mp4)")
 _EVENTS = re.compile(r"events\.out\.tfevents\..*")
+_PLAN_FORMAT, _MAX_PLAN_BYTES = "plan 1", 1 << 20
 LOCK, CONFIG = "run.lock", "config.yaml"
 
 
@@ -130,6 +135,7 @@ class Folder:
         self.samples = path / "samples"
         self.tensorboard = path / "tensorboard"
         self.config = path / CONFIG
+        self.plan = path / "plan.json"
         self.metrics = path / "metrics.jsonl"
         self.best = path / checkpoints.BEST
         self.comparison = path / "comparison.png"
@@ -209,6 +215,18 @@ class Folder:
             settings = settings.with_data_root(OWN_FOLDER / settings.data.root.resolve().relative_to(self.path.resolve()))
         durable.write_text(self.config, config.dump(settings))
 
+    def write_plan(self, planned: Plan) -> None:
+        """Keep the reasons and warnings of a new run. Its settings are in the configuration."""
+        texts = {"reasons": planned.reasons, "warnings": planned.warnings, "reminders": planned.reminders}
+        durable.write_json(self.plan, {"format": _PLAN_FORMAT, **texts})
+
+    def read_reminders(self) -> list[str]:
+        """Return the warnings that the run repeats at its end; none if it has no readable plan."""
+        try:
+            return [str(text) for text in json.loads(paths.read_bounded(self.plan, _MAX_PLAN_BYTES))["reminders"]]
+        except (InputError, ValueError, TypeError, KeyError, RecursionError):
+            return []
+
     def check_keeps(self, inputs: Iterable[Path]) -> None:
         """Check that `clear` would remove none of the files that a new run reads.
 
@@ -236,7 +254,7 @@ class Folder:
                     if names.fullmatch(entry):
                         durable.operations.remove(folder / entry)
                 durable.remove_if_empty(folder)
-        for path in (self.metrics, self.best, self.comparison, self.config):
+        for path in (self.metrics, self.best, self.comparison, self.plan, self.config):
             durable.operations.remove(path)
 
     def keep_metrics_until(self, step: int, warn: Callable[[str], object] | None = None) -> None:

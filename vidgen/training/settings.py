@@ -16,11 +16,10 @@ from pydantic import BeforeValidator, Field, create_model
 from vidgen import config, translators
 from vidgen.config import Settings
 from vidgen.data.nvidia import with_nvidia_folders
-from vidgen.data.settings import DataSettings, Size
+from vidgen.data.settings import DataSettings
 from vidgen.errors import ConfigError
 from vidgen.networks.feature_maps import LITE0
 from vidgen.types import OptimizerName
-from vidgen.vid2vid.settings.paired import PairedSettings
 
 log = logging.getLogger(__name__)
 
@@ -197,19 +196,13 @@ def with_given_network(settings: RunSettings) -> RunSettings:
     return config.with_earlier_defaults(settings) if LITE0 in settings.train.pretrained else settings
 
 
-def reduced_size(settings: RunSettings) -> Size | None:
-    """The (height, width) at which a model of paired video learns and works, unless that is the size of its frames."""
-    generator = getattr(settings.model, "generator", None)
-    return generator.flow_size if isinstance(generator, PairedSettings) and generator.reduces_frames else None
-
-
 def data_as_learned(settings: RunSettings) -> DataSettings:
-    """The settings of the data, at the `reduced_size` if there is one.
+    """The settings of the data, at the size to which the model reduces its frames if it does.
 
     Raises:
         ConfigError: the data have a size of their own besides.
     """
-    size = reduced_size(settings)
+    size = settings.model.learning_size()
     if size is None:
         return settings.data
     if settings.data.width or settings.data.height:

@@ -110,13 +110,12 @@ class Generator(GeneratorSettings):
         return (*super().inputs(config), *[Input("surfaces", "surfaces", 3)] * self.textures)
 
     def recipes(self) -> Mapping[Material, str]:
-        if self.ego_motion:
-            return {"rendered_drives": "vid2vid/street_gan", "filmed_drives": "vid2vid/street_gan_tuning"}
         if self.kind == "enhancer":
             return {"streets": "vid2vid/street_enhancer"}
-        if self.kind == "compact" and self.lean:
-            return {"labeled_clips": "vid2vid/one_clip_lean"}
-        return {}
+        recipes: dict[Material, str] = {"labeled_clips": "vid2vid/one_clip_lean"} if self.kind == "compact" and self.lean else {}
+        if self.ego_motion:
+            recipes |= {"rendered_drives": "vid2vid/street_gan", "filmed_drives": "vid2vid/street_gan_tuning"}
+        return recipes
 
     def tuning_values(self, traffic_labels: Sequence[int]) -> Mapping[str, Any]:
         return self.model_dump(mode="json") | {"foreground_labels": list(traffic_labels)}

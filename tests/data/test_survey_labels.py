@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 from tests.media.test_label_recognition import photo, street, write_splits
-from vidgen.data.discovery import discover
+from vidgen.data.survey import survey
 from vidgen.errors import InputError
 from vidgen.media import images, labels
 
@@ -21,7 +21,7 @@ def write(root: Path, files: dict[str, np.ndarray | None]) -> Path:
 
 
 def folders_read(root: Path) -> set[tuple[str, ...]]:
-    pairs = ((clip.target, clip.inputs["labels"]) for clip in discover(root).sequences)
+    pairs = ((clip.target, clip.inputs["labels"]) for clip in survey(root).sequences)
     return {tuple(source.paths[0].parent.relative_to(root).as_posix() for source in pair) for pair in pairs}
 
 
@@ -36,7 +36,7 @@ def folders_read(root: Path) -> set[tuple[str, ...]]:
 )
 @pytest.mark.mostly_long
 def test_label_maps_are_found_in_a_folder_of_any_name(tmp_path, image, label, table):
-    found = discover(write_splits(tmp_path, image, label, street(table)))
+    found = survey(write_splits(tmp_path, image, label, street(table)))
     assert (found.data.condition.labels.table, found.is_street) == (table, True)
     assert folders_read(tmp_path) == {tuple(pattern.format("train", "").rpartition("/")[0] for pattern in (image, label))}
 
@@ -45,16 +45,14 @@ def test_mapillary_2_brings_its_own_table(tmp_path):
     names = ["Lane Marking - Dashed Line", *labels.STREET.names]
     config = {"labels": [{"name": "-", "readable": name, "color": [index, 0, 0]} for index, name in enumerate(names)]}
     (tmp_path / "config_v2.0.json").write_text(json.dumps(config))
-    found = discover(write_splits(tmp_path, "{}/images/{}.png", "{}/v2.0/labels/{}.png", street("street") + 1))
+    found = survey(write_splits(tmp_path, "{}/images/{}.png", "{}/v2.0/labels/{}.png", street("street") + 1))
     assert (found.data.condition.labels.table, found.is_street) == ("../config_v2.0.json", True)
 
 
 def test_depth_and_line_drawings_are_no_label_maps(tmp_path):
     depth = np.arange(64 * 96).reshape(64, 96).astype(np.uint16)
     lines = np.where(street("camvid") == 8, 0, 255).astype(np.uint8)
-    assert (
-        discover(write(tmp_path, {"rgb/{}.png": None, "depth/{}.png": depth, "lines/{}.png": lines})).data.condition.labels is None
-    )
+    assert survey(write(tmp_path, {"rgb/{}.png": None, "depth/{}.png": depth, "lines/{}.png": lines})).data.condition.labels is None
 
 
 @pytest.mark.parametrize(
@@ -62,7 +60,7 @@ def test_depth_and_line_drawings_are_no_label_maps(tmp_path):
     [("rgb/rgb_{}.png", "semseg/semseg_{}.png"), ("rgb/{}_cam.png", "tags/{}_tags.png"), ("out/rgb_{}.png", "out/semseg_{}.png")],
 )
 def test_a_recording_may_have_the_sensor_in_its_file_names(tmp_path, image, label):
-    found = discover(write(tmp_path, {image: None, label: street("palette:carla")}))
+    found = survey(write(tmp_path, {image: None, label: street("palette:carla")}))
     assert (sum(clip.num_frames for clip in found.sequences), found.is_street) == (6, True)
 
 
@@ -88,7 +86,7 @@ def test_of_several_cameras_the_front_one_is_taken_and_never_paired_with_another
 
 def test_photos_and_label_maps_of_different_cameras_are_refused(tmp_path):
     with pytest.raises(InputError, match="rgb_back and the label maps in semantic_front come from different cameras"):
-        discover(write(tmp_path, {"rgb_back/{}.png": None, "semantic_front/{}.png": street("carla")}))
+        survey(write(tmp_path, {"rgb_back/{}.png": None, "semantic_front/{}.png": street("carla")}))
 
 
 @pytest.mark.parametrize("content", ["{", "{}"])
@@ -96,4 +94,4 @@ def test_a_damaged_table_beside_label_maps_is_named(tmp_path, content):
     write(tmp_path, {"images/{}.png": None, "labels/{}.png": street("cityscapes")})
     (tmp_path / "labels.table.json").write_text(content)
     with pytest.raises(InputError, match=r"labels\.table\.json: "):
-        discover(tmp_path)
+        survey(tmp_path)

@@ -1,0 +1,36 @@
+"""What a planned training would need, without running it."""
+
+from __future__ import annotations
+
+import logging
+from dataclasses import replace
+from typing import Any
+
+from vidgen.data.survey.layout import describe_pair
+from vidgen.progress import duration
+from vidgen.training.estimate import available_megabytes, estimate
+from vidgen.training.plan import Plan
+from vidgen.training.preparation import Prepared, build
+from vidgen.training.timing import Forecast
+
+log = logging.getLogger(__name__)
+
+
+def requirements(planned: Plan, prepared: Prepared) -> dict[str, Any]:
+    """Return the sizes, memory and time of a training, with the reasons and warnings of its plan."""
+    settings = prepared.settings
+    needs = estimate(settings, prepared.translator, prepared.stages, prepared.clips, prepared.runtime)
+    if settings.data.paired_video is not None:
+        needs["translates"] = describe_pair(settings.data)
+    return {**needs, **_time_of(prepared, needs["memory_mb"]), "reasons": list(planned.reasons), "warnings": list(planned.warnings)}
+
+
+def _time_of(prepared: Prepared, megabytes: int) -> dict[str, Any]:
+    """How long a run would take; empty if its steps need more memory than is available."""
+    free = available_megabytes()  # also for a GPU, since the network is built here
+    if free is not None and free < (2 if prepared.runtime.device.type == "cpu" else 1) * megabytes:
+        log.warning("the training needs about %d MB, but only %d are free, so its duration was not measured", megabytes, free)
+        return {}
+    with_values = replace(prepared, translator=build(prepared.settings, prepared.loaded, prepared.runtime))
+    forecast = Forecast.of(with_values.measure(), prepared.stages)
+    return {"steps": forecast.num_steps, "seconds": round(forecast.seconds), "time": duration(forecast.seconds)}

@@ -1,0 +1,287 @@
+"""Opens the data of a plan, and builds its networks."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Generator, Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import torch
+
+from flow.engines import Engine
+from flow.errors import FlowError
+from vidgen import translators
+from vidgen.data.canvas_clips import CanvasClips
+from vidgen.data.canvas_shots import ShotPainter
+from vidgen.data.clips import Clips
+from vidgen.data.excerpts import excerpts
+from vidgen.data.legacy.canvases import Canvases
+from vidgen.data.paired_clips import PairedClips
+from vidgen.data.reference_flow import CachedFlow, FlowFiles
+from vidgen.data.sequences import Sequence as ClipSequence
+from vidgen.data.sequences import find_classes, find_sequences, find_table
+from vidgen.data.survey.pair_checks import check_pairs
+from vidgen.errors import ConfigError, VidgenError
+from vidgen.kernels.engines import cache_key, create_engine
+from vidgen.media.labels import LabelTable
+from vidgen.networks.features import Vgg19Features
+from vidgen.runtime import Runtime
+from vidgen.system.threads import in_order
+from vidgen.training import parallel, preflight, run
+from vidgen.training import settings as run_settings
+from vidgen.training.loop import Groups, LoopSettings
+from vidgen.training.plan import Plan
+from vidgen.training.resuming import check_same_classes
+from vidgen.training.run import Folder
+from vidgen.training.settings import FlowSettings, RunSettings
+from vidgen.training.timing import Pace, TimeLimit, measure
+from vidgen.translators.base import Networks, Translator
+from vidgen.types import Stage
+from vidgen.weights import checkpoints, pretrained
+from vidgen.weights.model_file import read_card
+
+log = logging.getLogger(__name__)
+
+_MEASURING_SECONDS = 20.0
+"""Maximum time for measuring the speed of a training without a time limit."""
+
+
+@dataclass(frozen=True)
+class Prepared:
+    """All that a training needs.
+
+    Attributes:
+        settings: those of the plan, with the numbers that the model takes from the data.
+        translator: for a dry run, without values.
+        flow: the engine of the reference flow, if the model needs one.
+    """
+
+    settings: RunSettings
+    runtime: Runtime
+    table: LabelTable | None
+    loaded: pretrained.Loaded
+    translator: Translator[Any]
+    flow: Engine | None
+    clips: Clips
+    stages: tuple[Stage, ...]
+
+    @property
+    def networks(self) -> Networks:
+        """The pretrained networks and the flow engine, by name."""
+        return {**self.loaded.networks, "flow": self.flow}
+
+    @property
+    def loop_settings(self) -> LoopSettings:
+        """The settings that the trainer reads."""
+        train = self.settings.train
+        return LoopSettings(
+            seed=train.seed,
+            ema_decay=train.ema_decay,
+            max_grad_norm=train.max_grad_norm,
+            max_nonfinite_steps=train.max_nonfinite_steps,
+            max_steps=train.max_steps,
+            optimizer=train.optimizer,
+            muon_momentum=train.muon_momentum,
+            accumulate=train.accumulate,
+        )
+
+    def groups(self, stage: Stage, step: int, progress: float = 0.0) -> Groups:
+        """Return this process's clips for one step."""
+        count, primer_frames = self.settings.train.batch_size, self.translator.num_primer_frames
+        return [
+            (indices, self.clips.batch(stage, step, indices, primer_frames=primer_frames, batch_size=count, progress=progress))
+            for indices in parallel.share_of(count, self.settings.train.micro_batch_size)
+        ]
+
+    def measure(self, limit: TimeLimit | None = None) -> Pace:
+        """Measure the cost of the run's steps here, within a share of the limit or a few seconds."""
+
+        def batches(stage: Stage, steps: Iterable[int]) -> Generator[Groups, None, None]:
+            return in_order(lambda step: self.groups(stage, step), iter(steps), self.settings.data.workers)
+
+        seconds = _MEASURING_SECONDS if limit is None else limit.for_measuring
+        parts = self.translator, self.stages, self.loop_settings, self.networks, self.runtime
+        return measure(*parts, batches, seconds=seconds, limit=limit)
+
+
+def prepare(planned: Plan, folder: Folder, runtime: Runtime, *, dry_run: bool) -> Prepared:
+    """Say what was planned, check the data of a new run, and build the model and its clips.
+
+    Raises:
+        VidgenError: the data or a pretrained network cannot be used; the message lists all such problems.
+    """
+    with preflight.reporting_all(planned.settings):
+        settings, sequences, table = _open_data(planned.settings)
+        if planned.is_new:
+            _announce(planned, sequences, table)
+        elif table and folder.has_checkpoint and getattr(settings.model, "num_labels", 0) not in (0, table.num_classes):
+            check_same_classes(read_card(folder.path)[0].table, table, folder.path)
+        size = _size_of(settings, sequences, table)
+        settings = run.follow_data(settings, table, size)
+        loaded = _pretrained(settings, runtime)
+    torch.manual_seed(settings.train.seed)
+    translator = _shapes_of(settings, loaded) if dry_run else build(settings, loaded, runtime)
+    flow = _flow_engine(settings.train.flow) if translator.needs_flow else None
+    clips = _training_clips(settings, sequences, table, size, translator.size_multiple, flow, dry_run=dry_run)
+    stages = run.stages(settings, clips)
+    clips.check(stages, translator.num_primer_frames)
+    return Prepared(settings, runtime, table, loaded, translator, flow, clips, stages)
+
+
+def build(settings: RunSettings, loaded: pretrained.Loaded, runtime: Runtime) -> Translator[Any]:
+    """Return an untrained translator on the run's device."""
+    translator = run.build(settings, loaded.networks)
+    runtime.prepare(translator)
+    return translator
+
+
+def checks_pairs(settings: RunSettings) -> bool:
+    """Whether the data are paired video that is checked before the training, and compared with the results after it."""
+    return settings.data.paired_video is not None and settings.data.paired_video.is_checked
+
+
+def _open_data(settings: RunSettings) -> tuple[RunSettings, list[ClipSequence], LabelTable | None]:
+    sequences = find_sequences(settings.data)
+    settings = settings.model_copy(update={"data": find_classes(settings.data, sequences)})
+    return settings, sequences, find_table(settings.data, sequences)
+
+
+def _size_of(settings: RunSettings, sequences: list[ClipSequence], table: LabelTable | None) -> tuple[int, int]:
+    return Clips(settings.data, sequences, table, seed=settings.train.seed, size_multiple=1, flow=None).size
+
+
+def _announce(planned: Plan, sequences: Sequence[ClipSequence], table: LabelTable | None) -> None:
+    """Log the plan's reasons and warnings, and the doubts about the clips that its final settings select."""
+    if parallel.rank() != 0:
+        return
+    for reason in planned.reasons:
+        log.info("%s", reason)
+    for warning in planned.warnings:
+        log.warning("%s", warning)
+    if not planned.reasons:  # a survey has recognized the table otherwise
+        preflight.check_label_table(planned.settings, sequences, table)
+    for doubt in check_pairs(sequences) if checks_pairs(planned.settings) else ():
+        log.warning("%s", doubt)
+
+
+def _training_clips(
+    settings: RunSettings,
+    sequences: list[ClipSequence],
+    table: LabelTable | None,
+    size: tuple[int, int],
+    size_multiple: int,
+    flow: Engine | None,
+    *,
+    dry_run: bool,
+) -> Clips:
+    """Prepare the data; for a dry run, no more than a few steps need."""
+    data, canvas, seed = run_settings.data_as_learned(settings), settings.data.condition.canvas, settings.train.seed
+    if canvas is not None and canvas.library is not None:
+        canvas = canvas.model_copy(update={"num_photos": 1, "num_pairs": 1, "num_drills": 0}) if dry_run else canvas
+        painter = ShotPainter(canvas, data.root, sequences, table, size)
+        return CanvasClips(
+            data, sequences, painter, canvas.num_pairs, num_drills=canvas.num_drills, seed=seed, size_multiple=size_multiple
+        )
+    if data.paired_video is not None:
+        return PairedClips(data, sequences, seed=seed, size_multiple=size_multiple)
+    canvases = None
+    if canvas is not None and not dry_run:
+        canvases = Canvases(canvas, sequences, table, size)
+        sequences = sequences if data.condition.has_rough_copies else canvases.training_pairs()
+    elif data.max_kept_frames is not None and not dry_run:
+        largest = (round(size[0] * data.enlarge), round(size[1] * data.enlarge))
+        sequences = excerpts(sequences, largest, max_frames=data.max_kept_frames)
+    reference = None if flow is None else _reference_flow(settings, flow, sequences)
+    return Clips(data, sequences, table, seed=seed, size_multiple=size_multiple, flow=reference, canvases=canvases)
+
+
+def problems(settings: RunSettings) -> list[VidgenError]:
+    """The errors that `train` would raise, without training: in data, label table, pretrained networks, flow engine, and in how the
+    model fits the data. The model itself is built without values."""
+    found: list[VidgenError] = []
+    sequences: list[ClipSequence] = []
+    table: LabelTable | None = None
+    followed: RunSettings | None = None
+    loaded: pretrained.Loaded | None = None
+    with _noting(found):
+        settings, sequences, table = _open_data(settings)
+        followed = run.follow_data(settings, table, _size_of(settings, sequences, table))
+    with _noting(found):
+        declared = translators.find(settings.model.kind).pretrained(settings.model)
+        loaded = pretrained.load(declared, settings.train.pretrained)
+    with _noting(found):
+        _reference_flow(settings, _flow_engine(settings.train.flow), sequences)
+    with _noting(found):
+        if settings.train.init is not None:
+            checkpoints.find_weights(Path(settings.train.init))
+    if followed is not None and loaded is not None:
+        with _noting(found):
+            translator = _shapes_of(followed, loaded)
+            multiple = translator.size_multiple
+            clips = Clips(settings.data, sequences, table, seed=settings.train.seed, size_multiple=multiple, flow=None)
+            clips.check(run.stages(followed, clips), translator.num_primer_frames)
+    return found
+
+
+@contextmanager
+def _noting(found: list[VidgenError]) -> Iterator[None]:
+    try:
+        yield
+    except VidgenError as error:
+        found.append(error)
+
+
+def _shapes_of(settings: RunSettings, loaded: pretrained.Loaded) -> Translator[Any]:
+    """The translator without values: on the meta device, which allocates no memory."""
+    with torch.device("meta"):
+        return run.build(settings, loaded.networks)
+
+
+def _flow_engine(settings: FlowSettings) -> Engine:
+    """The engine that estimates flow between real frames; DIS for frames without flow files.
+
+    Raises:
+        ConfigError: its weights are missing or cannot be used.
+    """
+    if settings.engine == "folder":
+        return create_engine("dis")
+    try:
+        return create_engine(settings.engine, path=settings.weights, sha256=settings.sha256)
+    except FlowError as error:
+        raise ConfigError(f"train.flow: {error}", hint=error.hint) from error
+
+
+def _reference_flow(whole: RunSettings, engine: Engine, sequences: Sequence[ClipSequence]) -> Engine | FlowFiles:
+    """The source of reference flow for training clips.
+
+    Raises:
+        ConfigError: flow files are missing or do not match the sequences.
+    """
+    data, settings = whole.data, whole.train.flow
+    if data.flow is not None:
+        return FlowFiles.of_data(data, _lengths(sequences))
+    if settings.engine == "folder":
+        if settings.weights is None:
+            raise ConfigError("train.flow: engine folder needs train.flow.weights, a folder of flow files for each sequence")
+        return FlowFiles(settings.weights, _lengths(sequences))
+    if settings.cache is None:
+        return engine
+    return CachedFlow(engine, cache_key(settings.engine, settings.weights), settings.cache)
+
+
+def _lengths(sequences: Sequence[ClipSequence]) -> dict[str, int]:
+    return {sequence.name: sequence.target.count() for sequence in sequences}
+
+
+def _pretrained(settings: RunSettings, runtime: Runtime) -> pretrained.Loaded:
+    """The pretrained networks that the translator declares, on the run's device."""
+    declared = translators.find(settings.model.kind).pretrained(settings.model)
+    loaded = pretrained.load(declared, settings.train.pretrained)
+    for network in loaded.networks.values():
+        if isinstance(network, Vgg19Features):
+            network.input_normalization = settings.train.perceptual_input_normalization
+        runtime.prepare(network)
+    return loaded

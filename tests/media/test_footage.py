@@ -338,6 +338,47 @@ def test_dpx_and_exr_sequences_are_read_and_keep_their_numbers(tmp_path, codec, 
         open_source(tmp_path)
 
 
+DPX_TRANSFER_OFFSET = 801
+DPX_TRANSFERS = {"printing density": 1, "linear": 2, "logarithmic": 3, "BT.709": 6}
+
+
+def dpx(transfer, layout="gbrp10le"):
+    encoder = av.CodecContext.create("dpx", "w")
+    encoder.height, encoder.width, encoder.pix_fmt = 64, 96, layout
+    frame = av.VideoFrame.from_ndarray(DEEP, "rgb48le").reformat(format=layout)
+    content = bytearray(bytes([*encoder.encode(frame), *encoder.encode(None)][0]))
+    content[DPX_TRANSFER_OFFSET] = DPX_TRANSFERS[transfer]
+    return bytes(content)
+
+
+@pytest.mark.parametrize("layout", ["rgb24", "gbrp10le", "rgb48be"])
+@pytest.mark.parametrize("transfer", DPX_TRANSFERS)
+def test_dpx_is_read_as_it_is_whatever_its_header_says(tmp_path, transfer, layout):
+    (tmp_path / "a.dpx").write_bytes(dpx(transfer, layout))
+    assert np.abs(first(open_source(tmp_path / "a.dpx")) - RAMP).max() < 2
+
+
+def test_dpx_in_a_video_is_read_as_it_is_and_its_result_is_not_tagged_as_linear(tmp_path, caplog):
+    for number in (1, 2):
+        (tmp_path / f"{number}.dpx").write_bytes(dpx("linear"))
+    with av.open(str(tmp_path / "%d.dpx")) as frames, av.open(str(tmp_path / "a.mov"), "w") as video:
+        stream = video.add_stream_from_template(frames.streams.video[0])
+        for packet in frames.demux():
+            if packet.size:
+                packet.stream = stream
+                video.mux(packet)
+    for name in ("a.mov", "%d.dpx"):
+        assert np.abs(first(open_source(tmp_path / name)) - RAMP).max() < 2
+        assert copied(tmp_path / name, tmp_path / "b.mkv", quality="lossless", overwrite=True).color.is_srgb
+    assert "linear light" not in caplog.text
+
+
+def test_a_video_that_is_tagged_as_linear_is_read_so_with_a_warning(tmp_path, caplog):
+    source = open_source(clip(tmp_path / "a.mkv", DEEP, "ffv1", "gbrp10le", color_trc=LINEAR, colorspace=0))
+    assert all(frame.pixels.mean() > RAMP.mean() + 40 for frame in source)
+    assert caplog.text.count("read as linear light") == 1
+
+
 @pytest.mark.parametrize(("start", "end"), [("1f", "1f"), ("0.08s", "0.04s"), ("5s", None), (None, "0")])
 def test_a_time_range_without_frames_is_an_error(tmp_path, start, end):
     with pytest.raises(InputError, match="leaves no frame"):

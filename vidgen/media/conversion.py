@@ -24,6 +24,7 @@ from vidgen.media import integrity
 from vidgen.media.color import (
     BT601,
     BT709,
+    LINEAR,
     PROFILE_ERRORS,
     RGB,
     UNSPECIFIED,
@@ -62,6 +63,10 @@ _OTHER_MATRICES = {8: "YCgCo", 10: "BT.2020 constant luminance", 12: "chroma-der
 _ALPHA_DECODERS = {"vp8": "libvpx", "vp9": "libvpx-vp9"}
 _FLOATS = ("f16le", "f32le")
 _GRAY = {"gray": "gray", "gray16le": "gray16le", "gray16be": "gray16le"}
+_LINEAR_WARNING = (
+    "read as linear light, as its tag says. If it looks washed out, the tag is wrong, as in videos that FFmpeg made from DPX; "
+    "correct it with: ffmpeg -i IN -c:v ffv1 -vf setparams=color_trc=bt709 OUT.mkv"
+)
 
 
 @lru_cache(maxsize=1024)
@@ -102,7 +107,7 @@ def decode_image(content: bytes, codec: str) -> NativeImage | None:
     """The pixels of an image file in one of FFmpeg's codecs; None if it cannot be decoded."""
     try:
         frame = _decode_still(content, codec)
-        return _to_native(frame, _tagged_color(frame), VideoReformatter())
+        return _to_native(frame, _tagged_color(frame, codec), VideoReformatter())
     except (av.FFmpegError, IndexError, ValueError):
         return None
 
@@ -122,12 +127,12 @@ class Conversion:
         self._aspect = Fraction(stream.sample_aspect_ratio or 1)
         self._margins = _container_crop(stream)
         self._unpadded = tags_of(stream.container).get(CROP_KEY.lower(), "")
-        self._is_png = stream.codec_context.name in ("png", "apng")
+        self._codec = stream.codec_context.name
         self._profile_remover: Graph | None = None
 
     def side_data(self, frame: Any, name: str) -> bytes | None:
         """What a frame carries besides its pixels, by FFmpeg's name for it."""
-        if self._is_png:  # PyAV would free the name of a PNG's profile twice, and crash
+        if self._codec in ("png", "apng"):  # PyAV would free the name of a PNG's profile twice, and crash
             self._profile_remover = self._profile_remover or _profile_remover(frame)
             self._profile_remover.push(frame)
             frame = self._profile_remover.pull()
@@ -137,7 +142,7 @@ class Conversion:
 
     def color(self, frame: Any) -> Color:
         """The color of a frame: by its tags, or else by an ICC profile for RGB."""
-        color = _tagged_color(frame)
+        color = _tagged_color(frame, self._codec)
         if frame.color_primaries == UNSPECIFIED and (profile := self.side_data(frame, "ICC_PROFILE")):
             with suppress(*PROFILE_ERRORS):
                 return color if is_srgb_profile(profile) else replace(color, profile=profile)
@@ -157,6 +162,8 @@ class Conversion:
         if matrix := _OTHER_MATRICES.get(frame.colorspace):
             raise InputError(f"{self._name}: its color matrix, {matrix}, is not supported", hint="export it with BT.709 or BT.2020")
         image = _to_native(frame, self.color(frame), self._reformatter, deep=deep)
+        if image.color.transfer == LINEAR:
+            log_once(logging.WARNING, f"{self._name}: {_LINEAR_WARNING}")
         return NativeImage(self._displayed(frame, image.pixels), image.color)
 
     def shown(self, frame: Any) -> np.ndarray:
@@ -248,10 +255,12 @@ class _Orientation:
         return upright[:: -1 if self.rows_reversed else 1, :: -1 if self.columns_reversed else 1]
 
 
-def _tagged_color(frame: Any) -> Color:
+def _tagged_color(frame: Any, codec: str) -> Color:
     """The color of a frame. Without tags, it follows the convention of players: BT.709 for high definition, BT.601 below."""
     layout = frame.format
     primaries, transfer = (BT709 if code in (0, UNSPECIFIED, 3) else int(code) for code in (frame.color_primaries, frame.color_trc))
+    if codec == "dpx" and transfer == LINEAR:
+        transfer = BT709  # FFmpeg 5.1 writes "linear" into every DPX header, whatever the frame holds
     bits = max(8, layout.components[0].bits)
     if layout.is_rgb or len(layout.components) < 3:
         return Color(primaries, transfer, bits=bits)

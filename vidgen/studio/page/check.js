@@ -54,7 +54,8 @@ function showScore() {
   $("score").replaceChildren(...(found?.steadiness == null ? [] : [...before, score, "of 100"]));
   $("conclusion").textContent = found?.conclusion.replace(/ Steadiness \d+ of 100\./, "") ?? "";
   $("measure").hidden = Boolean(found);
-  $("fix").hidden = !found?.findings.length || (chosen.kind === "steadied" && !found.findings.some(({ remedy }) => remedy));
+  const mayHelp = found?.findings.some(({ crops }) => !crops.length); // deflickering mends no object
+  $("fix").hidden = !mayHelp || (chosen.kind === "steadied" && !found.findings.some(({ remedy }) => remedy));
   const isRanked = state.project.videos.length > 0 && checks.ranking;
   if (!chosen.file) showCommand(isRanked ? checks.ranking.command : found?.command);
 }

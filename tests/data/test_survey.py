@@ -24,6 +24,7 @@ from tests.folder_layouts import (
 from tests.paired_scenes import gray, panning
 from vidgen.commands.data import check, pack, preview
 from vidgen.data.survey import survey
+from vidgen.data.survey.contents import have_several_sizes
 from vidgen.data.survey.pair_checks import check_pairs
 from vidgen.errors import InputError
 from vidgen.media import images
@@ -264,6 +265,11 @@ def test_stills_of_any_size_pair_by_name(names, is_given):
     pairs = [[frame.pixels for frame in clip.read(0).values()] for clip in found.sequences]
     assert len(pairs) == len(stills)
     assert all(np.array_equal(graded([target])[0], given) for target, given in pairs)
+
+
+def test_one_odd_size_among_many_stills_is_found():
+    frames = [*[COLOR[0, :8, :8]] * 99, COLOR[0, :16, :8]]
+    assert have_several_sizes(sorted(write_layout(ROOT, {"{:03}.png": frames}).iterdir()))
 
 
 def test_a_suffix_that_changes_the_order_crosses_no_stills():

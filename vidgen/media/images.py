@@ -157,6 +157,16 @@ def read_size(path: Path) -> tuple[int, int]:
         return (width, height) if is_turned else (height, width)
 
 
+def read_stored_size(path: Path) -> tuple[int, int]:
+    """(height, width) of an image before any EXIF rotation. To find that rotation, `read_size` has to decode a PNG.
+
+    Raises:
+        InputError: as for `read_image`.
+    """
+    with _opened(path, several=True) as image:
+        return image.height, image.width
+
+
 def is_turned(path: Path) -> bool:
     """Whether an image has an EXIF rotation that exchanges its height and width, as photos of phones held upright do."""
     try:

@@ -12,7 +12,7 @@ import numpy as np
 from vidgen import file_types
 from vidgen.data.layouts import SPLITS
 from vidgen.data.settings import DataSettings
-from vidgen.data.survey.contents import NUM_COMPARED
+from vidgen.data.survey.contents import NUM_COMPARED, sizes_among
 from vidgen.data.survey.layout import Layout
 from vidgen.data.survey.names import directions_among
 from vidgen.data.survey.pairs import pair_of_families, pair_of_videos
@@ -158,7 +158,7 @@ def _check_frames(folder: Path, image_files: Sequence[Path]) -> None:
     Raises:
         PhotosError: images have several sizes, or neighbors show different things.
     """
-    sizes = {images.read_size(path) for path in image_files}
+    sizes = sizes_among(image_files)
     source = open_source(folder) if len(sizes) == 1 else None
     if source is None:
         raise PhotosError(f"{paths.display(folder)}: has {len(image_files)} images of several sizes, not the frames of a clip")

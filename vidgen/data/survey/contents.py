@@ -25,6 +25,7 @@ FEW_VALUES = 64
 _MAIN_COLORS, _MOST_MAIN_SHARE = 32, 0.7
 """The commonest colors of a photo cover less than this share. Those of a label map cover more, even if it was saved as a JPEG."""
 _NUM_SAMPLED_CLIPS, _SAMPLED_ROWS = 3, 128
+_NUM_OPENED = 32
 _FLOW_SIZE = (160, 120)
 _ONE_PIXEL = Tolerance(squared_pixels=1, relative=0)
 _LEAST_TRACKED = 0.6
@@ -76,11 +77,22 @@ def _is_photo(pixels: np.ndarray) -> bool:
     return bool(np.sort(counts)[-_MAIN_COLORS:].sum() < _MOST_MAIN_SHARE * counts.sum())
 
 
+def sizes_among(files: Sequence[Path]) -> set[tuple[int, int]]:
+    """Return the upright sizes of some images. Every header is read, but of many equal ones only a sample is opened further.
+
+    Raises:
+        InputError: one is damaged.
+    """
+    by_stored_size: dict[tuple[int, int], list[Path]] = {}
+    for file in files:
+        by_stored_size.setdefault(images.read_stored_size(file), []).append(file)
+    return {images.read_size(file) for some in by_stored_size.values() for file in spread_over(some, _NUM_OPENED)}
+
+
 def have_several_sizes(files: Sequence[Path]) -> bool:
     """Whether some images cannot be the frames of one clip. Damaged ones are left for training to report."""
     try:
-        first = images.read_size(files[0]) if files else None
-        return any(images.read_size(file) != first for file in files)
+        return len(sizes_among(files[:_NUM_OPENED])) > 1 or (len(files) > _NUM_OPENED and len(sizes_among(files)) > 1)
     except InputError:
         return False
 

@@ -296,15 +296,3 @@ def test_a_subject_that_turns_into_another_is_found(real_weights):
     cat[:, 38:138, 110:210] = cv2.resize(PHOTO, (100, 100), interpolation=cv2.INTER_AREA)
     assert "identity_change" in kinds(corrupt.morph(cat, [skimage.data.coffee()] * 26, 85), identity=True)
     assert kinds(cat, identity=True) == []
-
-
-def test_label_maps_get_a_coarse_flow_unless_a_metric_is_asked_for():
-    frames = pan(2)[:, :48, :64]
-    maps = np.zeros_like(frames)
-    maps[:, 24:] = 200
-
-    def flow(source, **options) -> str:
-        return evaluate(frames, source=source, findings=False, cache=None, **options).provenance.flow.split()[0]
-
-    assert flow(maps) == "dis-fast"
-    assert {flow(frames), flow(maps, metrics="all"), flow(maps, fail_if=["warp_error@1>1"])} == {"dis"}

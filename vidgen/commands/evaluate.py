@@ -115,7 +115,7 @@ class Evaluate(ClipTask):
     protocol: ProtocolName | None = None
     """Measure as a paper does: full-size PSNR and SSIM, Lai's warping error, TecoGAN's tOF and tLP, VBench, or vid2vid's FID."""
     flow: Annotated[str, Option("ENGINE")] = "dis"
-    """Optical flow engine. For label maps, dis runs as dis-fast, unless metrics are chosen or gated."""
+    """Optical flow engine. With label maps as the source, dis-fast takes less than half the time."""
     flow_weights: Path | None = None
     """Weights file of the flow engine, if it needs one."""
     flow_from: Literal["auto", "source", "target"] = "auto"

@@ -14,7 +14,6 @@ from concurrent.futures import Executor
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from functools import partial
-from itertools import chain
 from pathlib import Path
 
 import cv2
@@ -29,7 +28,7 @@ from vidgen.evaluation.ahead import Ahead, look_ahead, workers
 from vidgen.evaluation.catalog import DOWNLOADING_METRICS, WEIGHTS, missing_inputs, named_metrics
 from vidgen.evaluation.catalog import list_metrics as list_metrics
 from vidgen.evaluation.compare import compare_reports, rank
-from vidgen.evaluation.findings import Finder, is_label_map
+from vidgen.evaluation.findings import Finder
 from vidgen.evaluation.inputs import FramesLike, Inputs, is_set, name_of, open_set, pixels_of, place_of, resampled
 from vidgen.evaluation.look import LOOK_METRICS, LookMeter
 from vidgen.evaluation.networks import WeightsFile, at_hand, load_networks, missing_weights
@@ -74,7 +73,6 @@ NAMED_ONLY_METRICS = {"video_fid", *LOOK_METRICS}
 """They need a download, or not every file of their network gives them, so even "all" leaves them out."""
 VERDICT_NETWORKS = {LITE0}
 SMALL_WEIGHTS = {"lpips-heads", "dists-weights"}
-LABEL_FLOW = "dis-fast"
 IGNORED_ID = 255
 FRAMES_AHEAD = 4
 """Number of frames that are read ahead, so that other threads can do the slow work in the meantime."""
@@ -137,8 +135,7 @@ def evaluate(
         eval_height: reduce everything to this height first (by area averages; never enlarged); None keeps the size.
         fps: bring all inputs to this frame rate first, by taking the frame shown at each time. Inputs without a rate (folders,
             frames in memory) are assumed to have that of the first video among the inputs, or 25.
-        flow: engine that estimates motion, one of `flow.engines.ENGINES`. For label maps, "dis" runs as "dis-fast",
-            unless `metrics` are chosen or gated.
+        flow: engine that estimates motion, one of `flow.engines.ENGINES`.
         flow_weights: its weights file, if it needs one.
         flow_from: whose motion is followed: "source", "target", or "auto" (the target if there is one: label maps have no
             texture).
@@ -467,13 +464,10 @@ class _Evaluator:
             return {name: value for meter in every_meter for name, value in meter.add(frames).items()}
 
         with workers() as pool:
-            rest = iter(inputs)
-            first = next(rest)
-            engine = self._engine_for(first)
-            meters, begin = self._meters(engine, pool)
+            meters, begin = self._meters(pool)
             every_meter = [*filter(None, (sample, finder)), *meters]
             stream = progress.follow(
-                look_ahead(chain([first], rest), begin, FRAMES_AHEAD), f"measuring {name_of(result)}", inputs.expected_frames
+                look_ahead(inputs, begin, FRAMES_AHEAD), f"measuring {name_of(result)}", inputs.expected_frames
             )
             columns = temporal.columns_of(map(row_of, stream))
         cuts: list[int] = []
@@ -494,22 +488,15 @@ class _Evaluator:
         scores |= {} if sample is None else sample.scores()
         scores |= self._style_scores(result)
         remarks = [*_remarks(inputs, scores, blank), *(remark for meter in meters for remark in meter.remarks())]
-        provenance = replace(self, engine=engine)._provenance(result, inputs=inputs)
-        report = self._report(scores, reasons, provenance, cuts=cuts, columns=columns, remarks=remarks)
+        report = self._report(scores, reasons, self._provenance(result, inputs=inputs), cuts=cuts, columns=columns, remarks=remarks)
         return report if finder is None else report.model_copy(update=finder.finish()._asdict())
 
-    def _engine_for(self, first: temporal.Frames) -> Engine:
-        """Choose a coarse flow for label maps, whose flat areas give a fine one nothing more to follow, unless metrics matter."""
-        if self.options.leaves_metrics_open and self.flow_from == "source" and is_label_map(first.pixels["source"]):
-            return Engine.create(LABEL_FLOW, None, fast=False)
-        return self.engine
-
-    def _meters(self, engine: Engine, pool: Executor | None) -> tuple[list[temporal.Meter], Callable[[temporal.Frames], None]]:
+    def _meters(self, pool: Executor | None) -> tuple[list[temporal.Meter], Callable[[temporal.Frames], None]]:
         """The meters of a video, and a function that starts the slow work for a frame, whose results meters share."""
         paper = self.options.paper
         crop = temporal.uncropped if paper is None else paper.crop
-        motion_of = Ahead(MotionCache(engine, self.options.cache, as_published=paper is not None), pool)
-        flow_of = Ahead(partial(temporal.flow_between, estimate=engine.estimate), pool)
+        motion_of = Ahead(MotionCache(self.engine, self.options.cache, as_published=paper is not None), pool)
+        flow_of = Ahead(partial(temporal.flow_between, estimate=self.engine.estimate), pool)
         backbone = self.networks.features
         features_of = None if backbone is None else Ahead(partial(torch.inference_mode()(unit_features), backbone), pool)
         flow_from = self.flow_from if self.needs_motion else None
@@ -529,7 +516,7 @@ class _Evaluator:
         meters = [
             temporal.TemporalMeter(
                 self.strides,
-                engine.estimate,
+                self.engine.estimate,
                 motion_of=motion_of,
                 flow_from=flow_from,
                 farneback=create_engine("farneback") if "tof_farneback" in self.chosen else None,

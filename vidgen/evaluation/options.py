@@ -128,13 +128,6 @@ class Options:
         return bool(self.consistency) or self._gates(CONSISTENCY)
 
     @property
-    def leaves_metrics_open(self) -> bool:
-        """Whether nothing asks for a metric, or for the flow that measures it. A gate is tuned to the values of one flow."""
-        gates_a_metric = any(Gate.parse(text).key not in INSPECTED_SCORES for text in self.fail_if)
-        has_usual_flow = self.flow == Options.flow and not self.fast
-        return self.metrics == "default" and self.protocol is None and has_usual_flow and not gates_a_metric
-
-    @property
     def frame_rate(self) -> Fraction | None:
         """Frames per second for all inputs."""
         return None if self.fps is None else Fraction(self.fps).limit_denominator(1001)

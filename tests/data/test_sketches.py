@@ -85,7 +85,7 @@ def test_a_drawing_without_a_photo_is_refused(things: Path, tmp_path: Path) -> N
     write_png(tmp_path / "photos" / "disc" / "0.png", _image("disc", 0))
     for name in ("0-1", "9-1"):
         write_png(tmp_path / "sketches" / "disc" / f"{name}.png", _drawing("disc", 0))
-    with pytest.raises(InputError, match="without a partner: disc/0, disc/0-1, disc/9-1"):
+    with pytest.raises(InputError, match=r"without a partner: disc/9 \(1 in photos, 2 in sketches\)"):
         find_sequences(_settings(tmp_path, condition={"sketch": {"folder": "sketches"}}))
 
 

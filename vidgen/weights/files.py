@@ -135,13 +135,15 @@ def describe_foreign_file(path: Path) -> str:
 
 
 def load_into(module: nn.Module, tensors: Mapping[str, Tensor], where: str) -> None:
-    """Load tensors into a module; every key must match, and an empty tensor accepts any shape.
+    """Load tensors into a module; every key must match, except those of optional layers. An empty tensor accepts any shape.
 
     Raises:
         CheckpointError: keys are missing or unknown, or shapes differ; the message names the first five of each.
     """
-    own = module.state_dict()
-    missing = [name for name in own if name not in tensors]
+    from vidgen.networks.optional import optional_weights
+
+    own, optional = module.state_dict(), optional_weights(module)
+    missing = [name for name in own if name not in tensors and name not in optional]
     extra = [name for name in tensors if name not in own]
     shapes = [
         f"{name} is {tuple(tensors[name].shape)}, not {tuple(own[name].shape)}"

@@ -22,6 +22,7 @@ from vidgen.inference.facts import Facts
 from vidgen.inference.session import Backend
 from vidgen.scene.footage import Footage
 from vidgen.streets.library import Library
+from vidgen.system import tuning
 from vidgen.weights.checkpoints import find_files, find_weights
 from vidgen.weights.files import has_tensor
 
@@ -132,12 +133,13 @@ def _of_weights(
     pretrained: Mapping[str, Path] | None,
     compiler: str | None,
 ) -> Parts:
-    from vidgen.inference.backends.pytorch import TorchBackend
-    from vidgen.runtime import Runtime
-    from vidgen.weights.model_file import ModelCard, fill
+    with tuning.importing_torch():
+        from vidgen.inference.backends.pytorch import TorchBackend
+        from vidgen.runtime import Runtime
+        from vidgen.weights.model_file import ModelCard, fill
 
-    found, file = find_weights(path, weights)
-    card = ModelCard.read(found.metadata, str(file))
+        found, file = find_weights(path, weights)
+        card = ModelCard.read(found.metadata, str(file))  # it imports the translators
     runtime = Runtime.choose(device, precision, threads)
     networks = card.networks_in_use(path, pretrained or {})
     for network in networks.values():

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 
 from vidgen.system import cpus, heap
 
@@ -35,6 +38,23 @@ def tune_process() -> None:
 def is_tuned() -> bool:
     """Whether this is one of vidgen's own programs."""
     return _is_tuned
+
+
+@contextmanager
+def importing_torch() -> Iterator[None]:
+    """Keep the garbage collector away from what the first import of torch creates, in vidgen's own programs.
+
+    Those objects live as long as the process. Searching them again and again takes a tenth of a short command.
+    """
+    if not _is_tuned or "torch" in sys.modules or not gc.isenabled():
+        yield
+        return
+    gc.disable()
+    try:
+        yield
+    finally:
+        gc.freeze()
+        gc.enable()
 
 
 def tune_threads(num_threads: int) -> None:

@@ -144,6 +144,12 @@ class Value:
             return emit(f"extractelement {self}, i32 {lanes[0]}", self.kind)
         return emit(f"shufflevector {self}, {self.type} poison, {_integers(lanes)}", self.kind, len(lanes))
 
+    def permuted(self, lanes: Value) -> Value:
+        """The lanes of a vector of floats that a vector of integers names. Only their lowest three bits count."""
+        function = f"{self.type} @llvm.x86.avx2.permps"
+        recording.get().declarations.add(f"declare {function}({self.type}, {lanes.type})")
+        return emit(f"call {function}({self}, {lanes})", FLOAT, self.lanes)
+
     def halves(self) -> tuple[Value, Value]:
         """The first lanes and the last ones."""
         return self.pick(*range(self.lanes // 2)), self.pick(*range(self.lanes // 2, self.lanes))

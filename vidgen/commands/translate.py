@@ -126,7 +126,7 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     """Unit of the depth maps: m, cm, mm, km, kitti, carla, carla-gray, carla-log, relative, or meters per unit. For distances along
     the rays, add the field of view, as in m-ray:90.  [default: auto]"""
     look_ahead: Annotated[float | None, pydantic.Field(ge=0), Option("SECONDS")] = None
-    """For street models: how far to read ahead, to plan the camera and the vehicles.  [default: 2]"""
+    """For street-hd and street: how far to read ahead, to plan the objects.  [default: 0.5 and 2]"""
     fov: Annotated[float | None, pydantic.Field(ge=10, le=150), Option("DEGREES")] = None
     """For street models: the camera's horizontal field of view.  [default: estimated]"""
     camera_height: Annotated[float | None, pydantic.Field(ge=0.3, le=25), Option("METERS")] = None

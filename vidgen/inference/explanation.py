@@ -20,6 +20,7 @@ from vidgen.inference.streaming import LayOut
 from vidgen.inference.street.stream import StreetFrame
 from vidgen.streets.drawing import overview
 from vidgen.streets.roles import Role, roles_of
+from vidgen.translators.base import Steps
 from vidgen.types import Condition
 
 _NUM_COLUMNS = 4
@@ -90,6 +91,13 @@ class _ExplainingBackend(TorchBackend):
 
     def _translated(self, condition: Condition, state: Any) -> tuple[Any, Any]:
         output, state = super()._translated(condition, state)
-        parts = {name: to_pixels(image)[0] for name, image in self.translator.explain(condition, output).items()}
-        self.parts.append(parts)
+        self._keep(self.translator.explain(condition, output))
         return output, state
+
+    def _finished(self, steps: Steps, drawn: Any) -> Any:
+        finished = super()._finished(steps, drawn)
+        self._keep(steps.explain(drawn))
+        return finished
+
+    def _keep(self, parts: dict[str, Any]) -> None:
+        self.parts.append({name: to_pixels(image)[0] for name, image in parts.items()})

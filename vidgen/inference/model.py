@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import copy
 import logging
+import math
 import time
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import nullcontext
@@ -367,12 +368,23 @@ class Model:
         """
         options = options or Options()
         self._check_smoothing(options)
-        refuse_options(self.path, look_ahead=options.look_ahead_seconds or None)
+        self._check_look_ahead(options.look_ahead_seconds)
         chosen = {name: value for name, value in vars(options).items() if name not in ("smoothing", "look_ahead_seconds")}
         chosen["table"] = self.label_reader(options.table, inputs.main)
         session = self.session(inputs.main.size, **chosen)
         session.is_unrounded = isinstance(inputs.main, UnroundedSource)
-        yield from generate(session, inputs, self.preview, options.smoothing)
+        yield from generate(session, inputs, self.preview, options.smoothing, options.look_ahead_seconds)
+
+    @property
+    def _usual_look_ahead(self) -> float | None:
+        """The seconds that it reads ahead by default; None if it cannot."""
+        return None if self._parts is None else self._parts.translator.look_ahead_seconds
+
+    def _check_look_ahead(self, seconds: float | None) -> None:
+        if self._usual_look_ahead is None:
+            refuse_options(self.path, look_ahead=seconds or None)
+        elif seconds is not None and not 0 <= seconds < math.inf:
+            raise ConfigError(f"`look_ahead` {seconds:g}: expected 0 seconds or more")
 
     def _check_smoothing(self, options: Options) -> None:
         """Refuse it for sequential models, except those that `keyframes` may save in place of a per-frame one."""
@@ -390,7 +402,9 @@ class Model:
 
     def _details(self, inputs: Inputs, options: Options) -> Mapping[str, Any]:
         """Return what this kind of model adds to the JSON file beside a result."""
-        return {}
+        if self._usual_look_ahead is None:
+            return {}
+        return {"look_ahead_seconds": self._usual_look_ahead if options.look_ahead_seconds is None else options.look_ahead_seconds}
 
     def picture(
         self, main: Frame, further: Mapping[str, Frame], *, style: StyleAssignment | None = None, seed: int = 0

@@ -22,7 +22,8 @@ class Options:
         inverted: whether sketches are light on dark.
         use_footage: whether to take texture from the real frames that the model keeps, if it keeps any.
         light: of a street: day, overcast, dusk or night; by default that of its photos.
-        look_ahead_seconds: how far a street is planned ahead; 2 by default. With 0, the frames equal those of a session.
+        look_ahead_seconds: how far a street model reads ahead; by default 0.5 for street-hd, and 2 for street. With 0, the
+            frames are those of a session.
         weather: of a street: sun, rain, fog or snow, perhaps with a strength from 0 to 1, as in "fog:0.5".
         depth_encoding: of depth maps: m, cm, mm, km, kitti, carla, carla-gray, carla-log, relative, or meters per unit;
             as "m-ray:90" for distances along the rays of that field of view. By default it is recognized.

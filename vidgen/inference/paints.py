@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import logging
 import re
-from collections.abc import Sequence
-from typing import NamedTuple
+from collections.abc import Mapping, Sequence
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -12,6 +13,8 @@ from vidgen.data.settings import Size
 from vidgen.errors import ConfigError, printable
 from vidgen.media.images import parse_color
 from vidgen.vid2vid.generators.street_hd.catalog import PAINTS
+
+log = logging.getLogger(__name__)
 
 _FORM = re.compile(r"\s*(\d{1,6})\s*,\s*(\d{1,6})\s*(?:@\s*(\d{1,9})\s*)?=\s*(.+?)\s*")
 _BRIGHTEST = max(PAINTS["white"])
@@ -25,6 +28,7 @@ class Stroke(NamedTuple):
     y: float
     frame: int
     paint: tuple[float, ...]
+    text: str = ""
 
     @classmethod
     def parse(cls, text: str, size: Size) -> Stroke:
@@ -40,7 +44,7 @@ class Stroke(NamedTuple):
         height, width = size
         if column >= width or row >= height:
             raise ConfigError(f"{where}: lies outside the frame, which has {width}x{height} pixels")
-        return cls((column + 0.5) / width, (row + 0.5) / height, frame, _paint_of(found[4], where))
+        return cls((column + 0.5) / width, (row + 0.5) / height, frame, _paint_of(found[4], where), text)
 
 
 def brush_for(strokes: Sequence[Stroke], frame: int, size: Size, multiple: int) -> np.ndarray | None:
@@ -52,6 +56,23 @@ def brush_for(strokes: Sequence[Stroke], frame: int, size: Size, multiple: int) 
     down, across = (side / (side + -side % multiple) for side in size)
     rows = [(across * stroke.x, down * stroke.y, *stroke.paint, 1) for stroke in strokes if stroke.frame == frame]
     return np.array(rows, np.float32) if rows else None
+
+
+def report_misses(strokes: Sequence[Stroke], frame: int, report: Mapping[str, Any]) -> None:
+    """Warn of the strokes of a frame that have met no vehicle, given what the generator reports of that frame."""
+    own = [stroke for stroke in strokes if stroke.frame == frame]
+    if not own or "is_hit" not in report:
+        return
+    for stroke, is_hit in zip(own, report["is_hit"][0].tolist(), strict=True):
+        if not is_hit:
+            log.warning("`paint` %s: has no effect, since frame %d shows no vehicle at that pixel", printable(stroke.text), frame)
+
+
+def report_unused(strokes: Sequence[Stroke], num_frames: int) -> None:
+    """Warn of the strokes for frames that a video does not have."""
+    for stroke in strokes:
+        if stroke.frame >= num_frames:
+            log.warning("`paint` %s: has no effect, since the last frame has the number %d", printable(stroke.text), num_frames - 1)
 
 
 def _paint_of(name: str, where: str) -> tuple[float, ...]:

@@ -6,8 +6,9 @@ Arrays are numpy's here, so that an exported graph runs without loading torch.
 from __future__ import annotations
 
 import difflib
+import itertools
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Generator, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Literal, Protocol
 
@@ -19,7 +20,7 @@ from vidgen.data.settings import ConditionSettings, Size
 from vidgen.errors import InputError
 from vidgen.imaging import conditions, pixels
 from vidgen.inference.facts import Facts
-from vidgen.inference.paints import Stroke, brush_for
+from vidgen.inference.paints import Stroke, brush_for, report_misses, report_unused
 from vidgen.inference.styles import StyleAssignment
 from vidgen.media.frames import Frame
 from vidgen.media.label_recognition import LabelReader
@@ -37,6 +38,8 @@ WorkSize = Literal["auto", "input"]
 UNEDITED = "unedited"
 """A further input of any model of label maps: the map that was edited, which tells the frame of the footage."""
 
+MAX_LOOK_AHEAD_FRAMES = 30
+"""Of a model that is no renderer. Each frame that waits takes memory."""
 _SIZE_TOLERANCE = 1.25
 """Inputs whose height differs from that of the training by up to this factor are translated at their own size."""
 
@@ -202,7 +205,38 @@ class Session:
 
     def draw(self, arrays: Arrays) -> np.ndarray:
         """The first half of `step`: the frame of the network, uint8 [H,W,3], or float32 if `is_unrounded`."""
+        number = self._num_frames
         frame, self._state = self._backend.step(self._condition(arrays), self._state, self._seed)
+        if self._strokes:
+            report_misses(self._strokes, number, getattr(self._state, "memory", {}))
+        return self._picture(frame)
+
+    def draw_all(
+        self, conditions: Iterator[Arrays], look_ahead_seconds: float | None, fps: float
+    ) -> Generator[np.ndarray, None, None]:
+        """Draw all remaining frames of a video. If the model can, it reads ahead, and works on several frames at once.
+
+        Args:
+            look_ahead_seconds: None takes the model's own.
+        """
+        backend: Any = self._backend
+        steps = None
+        if hasattr(backend, "stream"):
+            seconds = backend.translator.look_ahead_seconds or 0 if look_ahead_seconds is None else look_ahead_seconds
+            steps = backend.translator.steps(min(int(seconds * fps), MAX_LOOK_AHEAD_FRAMES), fps)
+        if steps is None:
+            yield from map(self.draw, conditions)
+        else:
+            numbers = itertools.count(self._num_frames)
+
+            def finished(frame: np.ndarray, report: Mapping[str, Any]) -> np.ndarray:
+                report_misses(self._strokes, next(numbers), report)
+                return self._picture(frame)
+
+            yield from backend.stream(steps, map(self._condition, conditions), self._seed, finished)
+        report_unused(self._strokes, self._num_frames)
+
+    def _picture(self, frame: np.ndarray) -> np.ndarray:
         levels = (frame + 1) * np.float32(255 / 2) if self.is_unrounded else pixels.quantize(frame)
         return fit(levels.transpose(1, 2, 0), self.work_size, self.size)
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import itertools
+from collections import deque
 from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import AbstractContextManager, closing, contextmanager
 from dataclasses import dataclass
@@ -84,17 +86,28 @@ def new_smoother(smoothing: float) -> TemporalSmoother | None:
 
 
 def generate(
-    session: Session, inputs: Inputs, show: Callable[[Frame, Arrays, Size, Size], np.ndarray], smoothing: float
+    session: Session,
+    inputs: Inputs,
+    show: Callable[[Frame, Arrays, Size, Size], np.ndarray],
+    smoothing: float,
+    look_ahead_seconds: float | None = None,
 ) -> Generator[Translated, None, None]:
     """The frames of a video; see `Model.stream`, and `Model.preview` for `show`."""
     smoother = new_smoother(smoothing)
 
-    def drawn(ahead: Iterator[tuple[Frame, Arrays]]) -> Iterator[tuple[Frame, Arrays, np.ndarray, bool]]:
-        for index, (frame, arrays) in enumerate(ahead):
-            if index < len(inputs.first_frames):
-                yield frame, arrays, session.prime(arrays, inputs.first_frames[: index + 1]), True
-            else:
-                yield frame, arrays, session.draw(arrays), False
+    def drawn(ahead: Iterator[tuple[Frame, Arrays]]) -> Generator[tuple[Frame, Arrays, np.ndarray, bool], None, None]:
+        for index, (frame, arrays) in enumerate(itertools.islice(ahead, len(inputs.first_frames))):
+            yield frame, arrays, session.prime(arrays, inputs.first_frames[: index + 1]), True
+        waiting: deque[tuple[Frame, Arrays]] = deque()
+
+        def conditions() -> Iterator[Arrays]:
+            for frame, arrays in ahead:
+                waiting.append((frame, _slim(arrays)))
+                yield arrays
+
+        with closing(session.draw_all(conditions(), look_ahead_seconds, float(inputs.main.frame_rate))) as images:
+            for image in images:
+                yield *waiting.popleft(), image, False
 
     def finished(item: tuple[Frame, Arrays, np.ndarray, bool]) -> Translated:
         frame, arrays, image, is_given = item
@@ -108,8 +121,15 @@ def generate(
     with (
         closing(prefetch(lambda: together(inputs.sources))) as decoded,
         closing(prefetch(lambda: conditions_of(session, inputs, decoded))) as ahead,
+        closing(drawn(ahead)) as images,
     ):
-        yield from in_order(finished, drawn(ahead), workers=int(session.uses_footage and cpus.allowed() > 1))
+        yield from in_order(finished, images, workers=int(session.uses_footage and cpus.allowed() > 1))
+
+
+def _slim(arrays: Arrays) -> Arrays:
+    """Keep only what previews and the footage need of a condition, since many frames may wait for a model that reads ahead."""
+    kept = {name: array for name, array in arrays.items() if name != "instances"}
+    return kept | ({"labels": kept["labels"].astype(np.int16)} if "labels" in kept else {})
 
 
 @contextmanager

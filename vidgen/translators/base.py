@@ -15,7 +15,7 @@ The translator defines what is trained, the loop defines when. `translate` is fo
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Generic, Literal, Protocol, Self, TypeVar
 
 from torch import Tensor, nn
@@ -40,6 +40,34 @@ class Carry(Protocol):
 CarryT = TypeVar("CarryT", bound=Carry)
 
 
+class Steps(Protocol):
+    """The work on one video, in four steps that can run at once for different frames.
+
+    Each is called for the frames in their order, from any thread. Only `draw` may be called for several frames at once.
+    What one step passes to the next is its own business.
+
+    Attributes:
+        look_ahead: the number of later frames that `decide` wants to see.
+    """
+
+    look_ahead: int
+
+    def read(self, condition: Condition) -> Any:
+        """Read the inputs of a frame."""
+
+    def decide(self, window: Sequence[Any]) -> Any:
+        """Decide what a frame shows, given what was read of it and of up to `look_ahead` later frames."""
+
+    def draw(self, decision: Any) -> Any:
+        """Draw a frame, without any knowledge of the others."""
+
+    def finish(self, drawn: Any) -> tuple[Tensor, Mapping[str, Tensor]]:
+        """Join it to the previous frame. Returns the frame [1,3,H,W] in -1..1, and what else there is to report of it by name."""
+
+    def explain(self, drawn: Any) -> dict[str, Tensor]:
+        """Return the pictures of `Translator.explain` for the frame that was finished last."""
+
+
 class Translator(nn.Module, ABC, Generic[CarryT]):
     """Base class of all translators. It holds only weights: state that changes along a video is in the carry, training state in the
     step, and state that is constant during a stage in the memory.
@@ -54,6 +82,7 @@ class Translator(nn.Module, ABC, Generic[CarryT]):
         max_size: (height, width), if it draws at the size of its input up to so many pixels, whatever the size of its training.
         reads_areas: whether missing instance maps are replaced by the connected areas of each class, and not by zeros.
         takes_paints: whether it reads a "brush" that chooses the paints of vehicles.
+        look_ahead_seconds: how far it reads ahead in a file by default. A translator that sets this defines `steps`.
         changes_footage: whether its frames are its input images with changes, so that they keep their size and bit depth.
         style_regions: the regions that have a style each, for translators with a style encoder.
     """
@@ -67,6 +96,7 @@ class Translator(nn.Module, ABC, Generic[CarryT]):
     max_size: tuple[int, int] | None = None
     reads_areas: bool = True
     takes_paints: bool = False
+    look_ahead_seconds: float | None = None
     changes_footage: bool = False
     style_regions: Literal["instances", "labels"] = "instances"
 
@@ -91,6 +121,10 @@ class Translator(nn.Module, ABC, Generic[CarryT]):
     @abstractmethod
     def translate(self, condition: Condition, carry: CarryT | None = None) -> tuple[Output, CarryT | None]:
         """Generate the T frames of `condition`. With the carry passed on, windows of any length give the same video."""
+
+    def steps(self, look_ahead: int, fps: float) -> Steps | None:
+        """Start a video whose frames can be worked on in parallel, reading so many frames ahead; None if they cannot."""
+        return None
 
     def compact(self, name: str, value: Tensor) -> Tensor:
         """Return a tensor of its state as a slim model file stores it: matrices and convolutions in half precision."""

@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Callable, Generator, Iterator, Mapping
+from typing import Any, TypeVar
 
 import numpy as np
 import torch
 
+from vidgen.inference import pipeline
 from vidgen.runtime import Runtime
-from vidgen.translators.base import Translator
+from vidgen.translators.base import Steps, Translator
 from vidgen.types import Condition
 
 log = logging.getLogger(__name__)
+
+Result = TypeVar("Result")
 
 
 class TorchBackend:
@@ -36,12 +39,20 @@ class TorchBackend:
             self._translate = torch.compile(translator.translate, backend=compiler)
 
     def step(self, arrays: Mapping[str, np.ndarray], state: Any, seed: int) -> tuple[np.ndarray, Any]:
-        condition = self._condition(arrays)
-        if self._has_noise:
-            condition = condition.with_tensors(noise=torch.tensor([seed]))
         with torch.inference_mode(), self.runtime.autocast():
-            output, state = self._translated(condition, state)
+            output, state = self._translated(self._seeded(arrays, seed), state)
         return output.frames[0, 0].float().cpu().numpy(), state
+
+    def stream(
+        self, steps: Steps, conditions: Iterator[Mapping[str, np.ndarray]], seed: int, finish: Callable[[np.ndarray, Any], Result]
+    ) -> Generator[Result, None, None]:
+        """Compute a whole video in the translator's `steps`. `finish` gets each frame as `step` returns it, and its report."""
+
+        def finished(drawn: Any) -> Result:
+            frame, report = self._finished(steps, drawn)
+            return finish(frame[0].float().cpu().numpy(), report)
+
+        return pipeline.run(steps, (self._seeded(arrays, seed) for arrays in conditions), finished, self.runtime)
 
     def prime(self, arrays: Mapping[str, np.ndarray], frames: np.ndarray) -> Any:
         known = self.runtime.place(torch.from_numpy(frames)[None])
@@ -63,6 +74,13 @@ class TorchBackend:
             reason = (str(error).strip().splitlines() or [""])[0][:200]
             log.warning("the network cannot be compiled here (%s: %s); running it uncompiled", type(error).__name__, reason)
             return result
+
+    def _finished(self, steps: Steps, drawn: Any) -> tuple[torch.Tensor, Mapping[str, torch.Tensor]]:
+        return steps.finish(drawn)
+
+    def _seeded(self, arrays: Mapping[str, np.ndarray], seed: int) -> Condition:
+        condition = self._condition(arrays)
+        return condition.with_tensors(noise=torch.tensor([seed])) if self._has_noise else condition
 
     def _condition(self, arrays: Mapping[str, np.ndarray]) -> Condition:
         return Condition(**{name: self.runtime.place(torch.from_numpy(value)) for name, value in arrays.items()})

@@ -6,9 +6,12 @@ model:
   first_frame: zeros
   generator:
     kind: street-hd
-    geometry_steps: 4500
+    follows_outlines: false
+    geometry_steps: 3600
+    sequence_steps: 600
     texture_steps: 150
-    object_steps: 2000
+    object_steps: 3000
+    mask_steps: 60
   # The image discriminator works on pretrained features, and the temporal one on warp errors. They replace the published ones.
   discriminators: {patch: false, num_temporal_scales: 0}
   features:

@@ -7,12 +7,15 @@ from pathlib import Path
 import cv2
 import numpy as np
 import pytest
+import torch
+from safetensors.torch import load_file
 
 import vidgen
 from tests.compatibility.stored_generators import EXACTLY, FORMULAS, GENERATORS, LABELS, MODELS, PAN, SCORES
 from tests.stored import run
 from vidgen.evaluation.report import Report
 from vidgen.media.images import read_image
+from vidgen.networks.optional import optional_weights
 from vidgen.training.settings import load_run_config
 
 ARCHIVE = Path(__file__).parents[1] / "fixtures" / "stored" / "generators.tar.xz"
@@ -30,10 +33,25 @@ def frames_in(folder):
     return np.array([read_image(file) for file in sorted(Path(folder).glob("*.png"))], int)
 
 
-@pytest.mark.parametrize("name", MODELS)
+@pytest.mark.parametrize("name", sorted(MODELS.keys() - {"street-hd"}))
 def test_a_model_draws_the_same_frames(name):
     run(f"translate {MODELS[name]} {EXACTLY} -o found/")
     assert np.abs(frames_in("found") - frames_in(f"drawn/{name}")).mean() < 0.5
+
+
+def test_street_hd_keeps_every_stored_weight_and_shows_its_own_textures():
+    """Its compositing may improve, so its frames are compared once their finest detail is gone."""
+    stored, network = load_file("street-hd.safetensors"), vidgen.load("street-hd.safetensors", device="cpu").translator
+    loaded, optional = network.state_dict(), optional_weights(network)
+    assert {name for name in loaded if name.startswith("generator.")} - stored.keys() == optional
+    assert not any(loaded[name].any() for name in optional)
+    for name, value in stored.items():
+        if name.startswith("generator."):
+            torch.testing.assert_close(loaded[name], value / 127 if value.dtype == torch.int8 else value.float())
+
+    run(f"translate {MODELS['street-hd']} {EXACTLY} -o found/")
+    differences = (frames_in("found") - frames_in("drawn/street-hd")).astype(np.float32)
+    assert np.abs([cv2.blur(one, (5, 5)) for one in differences]).mean() < 0.5
 
 
 def test_a_run_of_paired_video_resumes():

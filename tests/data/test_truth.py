@@ -14,6 +14,7 @@ from vidgen.commands.drive import drive
 from vidgen.data.drives import TABLE, Drive
 from vidgen.data.rendered.truth import examples, files
 from vidgen.data.rendered.truth.glimpses import SIZE, Glimpse, glimpses_of
+from vidgen.data.rendered.truth.mistakes import Mistakes
 from vidgen.data.rendered.truth.portraits import PLACE_STEPS, Portrait
 from vidgen.data.rendered.truth.source import TruthSource
 from vidgen.errors import InputError
@@ -27,7 +28,7 @@ OPTIONS = {"pairs": 2, "size": "128x64", "seconds": 0.3, "fps": 10, "road": "tow
 
 @pytest.fixture(scope="module")
 def glimpses():
-    return list(glimpses_of(Drive(seed=5), 3.0, 5, np.random.default_rng(0)))
+    return list(glimpses_of(Drive(seed=5), 3.0, 3, np.random.default_rng(0)))
 
 
 @pytest.fixture(scope="module")
@@ -40,38 +41,70 @@ def root(tmp_path_factory):
     return folder
 
 
-def test_each_object_lies_in_its_box(glimpses):
+def frames_of(glimpses):
+    """Yield the first and the last frame of each glimpse, and of its mirror image, without a time axis."""
     for glimpse in (*glimpses, *map(examples._mirrored, glimpses)):
+        for time in (0, catalog.SEQUENCE_FRAMES - 1):
+            labels, *truth = glimpse.part(time, 1)
+            yield Glimpse(labels, *(field[0] for field in truth))
+
+
+def test_each_object_lies_in_its_box(glimpses):
+    for frame in frames_of(glimpses):
         x, y = grids.positions(torch.empty(SIZE), SIZE[0] / SIZE[1])
-        places = np.dstack(np.broadcast_arrays(*grids.onto_cylinder(x, y - float(glimpse.camera[1]))))
-        is_object = glimpse.instances > 0
-        boxes = glimpse.objects[glimpse.instances[is_object] - 1, 2:]
+        places = np.dstack(np.broadcast_arrays(*grids.onto_cylinder(x, y - float(frame.camera[1]))))
+        is_object = frame.instances > 0
+        boxes = frame.objects[frame.instances[is_object] - 1, 2:6]
         assert is_object.sum() > 100
         assert (np.abs(places[is_object] - boxes[:, :2]) < boxes[:, 2:] / 2 + 0.003).all()
 
 
-def test_the_camera_and_the_depth_align_the_two_label_maps(glimpses):
+def test_the_camera_and_the_depth_align_consecutive_label_maps(glimpses):
     before = after = 0
-    for glimpse in (*glimpses, *map(examples._mirrored, glimpses)):
-        camera = Camera.of(*torch.tensor(glimpse.camera[None, :5]).split([2, 3], dim=1))
-        disparity = torch.from_numpy(cv2.resize(glimpse.disparities[0].astype(np.float32), SIZE[::-1]))[None]
+    for frame in frames_of(glimpses):
+        camera = Camera.of(*torch.tensor(frame.camera[None, :5]).split([2, 3], dim=1))
+        disparity = torch.from_numpy(cv2.resize(frame.disparities[0].astype(np.float32), SIZE[::-1]))[None]
         across, down = SIZE[1] * camera.flow(*grids.positions(disparity, SIZE[0] / SIZE[1]), disparity)[0].numpy()
         rows, columns = np.indices(SIZE, np.float32)
-        earlier, now = np.ascontiguousarray(glimpse.labels)
+        earlier, now = np.ascontiguousarray(frame.labels)
         moved = cv2.remap(earlier, columns + across, rows + down, cv2.INTER_NEAREST, borderMode=cv2.BORDER_REPLICATE)
-        is_scenery = (now == glimpse.scenery) & (now != TABLE.names.index("road"))
+        is_scenery = (now == frame.scenery) & (now != TABLE.names.index("road"))
         before, after = before + (earlier != now)[is_scenery].sum(), after + (moved != now)[is_scenery].sum()
     assert after < before / 2
 
 
 def test_a_cropped_glimpse_keeps_its_horizon_and_gives_its_objects_peaks(glimpses):
-    example = examples.of_glimpse(glimpses[0], np.random.default_rng(1), 192)
-    assert example["labels"].shape == (2, 192, 512)
-    below_horizon = (192 - 2) / 512 - 192 / 1024 - example["camera"][1]
-    assert np.median(example["disparities"][1, -1]) == pytest.approx(below_horizon, rel=0.1)
-    scores, weights = example["scores"]
+    example = examples.of_glimpse(glimpses[0], np.random.default_rng(1), 192, num_frames=3)
+    assert example["labels"].shape == (3, 192, 512)
+    assert np.array_equal(example["labels_before"][1:], example["labels"][:-1])
+    below_horizon = (192 - 2) / 512 - 192 / 1024 - example["camera"][0, 1]
+    assert np.median(example["disparities"][0, 1, -1]) == pytest.approx(below_horizon, rel=0.1)
+    scores, weights = example["scores"][0]
     assert scores.max() == pytest.approx(1)
     assert not scores[weights == 0].any()
+
+
+def test_the_mistakes_of_a_segmenter_cling_to_objects_for_some_frames(glimpses):
+    glimpse, counts = glimpses[0], []
+    for seed in range(8):
+        is_wrong = Mistakes(glimpse, np.random.default_rng(seed)).labels()[1:] != glimpse.labels[1:]
+        assert 0 < is_wrong.mean() < 0.2
+        for identity in range(1, 8):
+            counts.append([(is_wrong & (glimpse.instances == identity))[time].sum() for time in range(len(is_wrong))])
+            counts[-1] = counts[-1] / (glimpse.instances == identity).sum((1, 2)).clip(min=1)
+    is_mistaken = np.array(counts) > 0.4
+    assert 0.01 < is_mistaken.mean() < 0.4
+    assert is_mistaken[:, 1:][is_mistaken[:, :-1]].mean() > 0.45
+
+
+def test_a_glimpse_of_two_frames_is_read_and_stands_still_after_them(glimpses, tmp_path):
+    frame = next(frames_of(glimpses))
+    fields = {name: value for name, value in frame._asdict().items() if name != "hidden"}
+    np.savez(tmp_path / "glimpse-00.npz", **fields | {"objects": frame.objects[:, :6]})
+    found = files.read_record(tmp_path / "glimpse-00.npz", Glimpse).part(0, 3)
+    assert np.array_equal(found.labels, frame.labels[[0, 1, 1, 1]])
+    assert np.array_equal(found.objects[2, :, :6], frame.objects[:, :6])
+    assert found.camera[:, 2].tolist() == [frame.camera[2], 0, 0]
 
 
 def test_the_places_of_a_portrait_run_down_its_object(root):
@@ -108,16 +141,18 @@ def test_the_recipe_trains_each_part_in_its_own_stage_and_resumes_bit_for_bit(ro
         "train.micro_batch_size=1",
         "train.sample_every_steps=0",
         "train.steps_per_epoch=1",
-        "model.schedules=[{epochs: 2, frame_only_epochs: 1, adversarial_from_epoch: 1, clip_frames: 3, max_clip_frames: 3}]",
+        "model.schedules=[{epochs: 2, decay_epochs: 0, frame_only_epochs: 1, adversarial_from_epoch: 1, "
+        "clip_frames: 3, max_clip_frames: 3}]",
     ]
-    sets += [f"model.generator.{part}_steps=1" for part in ("geometry", "texture", "object")]
+    sets += [f"model.generator.{part}_steps=1" for part in ("geometry", "sequence", "texture", "object", "mask")]
 
     def trained(name, steps):
         vidgen.train(Path("vid2vid/street_hd"), tmp_path / name, sets=sets, steps=steps, threads=1)
         return {name: value for name, value in read_card(tmp_path / name)[1].tensors.items() if name.startswith("generator")}
 
-    early, resumed, whole = trained("parts", 2), trained("parts", 5), trained("whole", 5)
+    early, resumed, whole = trained("parts", 3), trained("parts", 7), trained("whole", 7)
     assert all(torch.equal(whole[name], resumed[name]) for name in whole)
     assert {name.split(".")[2] for name in whole if not torch.equal(whole[name], early[name])} == {"foreground", "shader", "mask"}
     steps = map(json.loads, (tmp_path / "whole/metrics.jsonl").read_text().splitlines())
-    assert [step["stage"] for step in steps if "losses" in step][:3] == ["geometry", "textures", "objects"]
+    *first, _, _, last = (step["stage"] for step in steps if "losses" in step)
+    assert (first, last) == (["geometry", "sequences", "textures", "objects"], "mask")

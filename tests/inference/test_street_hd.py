@@ -1,5 +1,8 @@
 """The included network `street-hd`, on drives that it has not seen."""
 
+import errno
+import threading
+from fractions import Fraction
 from pathlib import Path
 
 import cv2
@@ -13,13 +16,16 @@ from vidgen.data.drives import TABLE, Drive
 from vidgen.errors import ConfigError
 from vidgen.inference.explanation import Explanation
 from vidgen.inference.model import Options
+from vidgen.networks.optional import optional_weights
 from vidgen.weights.checkpoints import shipped
 
 pytestmark = pytest.mark.long
 
 HEIGHT, WIDTH = SIZE = (256, 512)
 FPS = 20
-ROAD, SKY, BUILDING, CAR = (TABLE.names.index(name) for name in ("road", "sky", "building", "car"))
+ROAD, SKY, BUILDING, CAR, TRUCK, SIGN, POLE, FENCE = map(
+    TABLE.names.index, ("road", "sky", "building", "car", "truck", "traffic sign", "pole", "fence")
+)
 
 
 @pytest.fixture(scope="module")
@@ -32,7 +38,7 @@ def drive(speed, count=3):
 
 
 def drawn(model, *maps, **options):
-    return np.array(list(model.translate(np.stack(maps), table=TABLE, **options)), int)
+    return np.array(list(model.translate(np.stack(maps), table=TABLE, frame_rate=Fraction(FPS), **options)), int)
 
 
 @torch.no_grad()
@@ -42,10 +48,24 @@ def last_flow_and_mask(model, *maps):
     return output.flow[0, -1].numpy(), output.mask[0, -1, 0].numpy()
 
 
+def empty_street():
+    (scene,) = Drive(seed=4242, size=SIZE, traffic="none", pitch=0).frames(1)
+    return scene.labels.copy()
+
+
+def panels_of(model, *maps, **options):
+    inputs = model.open(np.stack(maps), frame_rate=Fraction(FPS))
+    return list(Explanation(model, inputs, Options(table=TABLE, **options)).panels())
+
+
+def is_covered(panels):
+    """Tell where an object or its shadow is. The foreground is shown over a middle gray."""
+    return np.abs(panels["foreground"] - 127.5).max(axis=2) > 1
+
+
 def with_a_car():
     """An empty street with one car from behind, and a pixel of that car."""
-    (scene,) = Drive(seed=4242, size=SIZE, traffic="none", pitch=0).frames(1)
-    labels = scene.labels.copy()
+    labels = empty_street()
     labels[126:176, 226:286] = CAR
     return labels, (256, 155)
 
@@ -151,10 +171,146 @@ def test_an_explanation_has_the_car_in_the_foreground_and_the_sky_in_the_backgro
     assert np.median(np.abs(panels["background"].astype(int) - panels["frame"])[labels == SKY]) == 0
 
 
+def test_a_paint_that_meets_no_vehicle_or_no_frame_is_reported(model, caplog):
+    labels, (column, row) = with_a_car()
+    paints = f"{column},{row}=red", "10,10@1=blue", f"{column},{row}@2=green"
+    drawn(model, labels, labels, paints=paints)
+    model.session(SIZE, table=TABLE, paints=("20,20=red",)).step(labels)
+    assert [message for message in caplog.messages if "paint" in message] == [
+        "`paint` 10,10@1=blue: has no effect, since frame 1 shows no vehicle at that pixel",
+        f"`paint` {column},{row}@2=green: has no effect, since the last frame has the number 1",
+        "`paint` 20,20=red: has no effect, since frame 0 shows no vehicle at that pixel",
+    ]
+
+
+def test_a_car_that_is_labeled_for_a_moment_is_not_drawn(model):
+    empty, (labels, _) = empty_street(), with_a_car()
+    frames = drawn(model, *[empty] * 3, *[labels] * 4, *[empty] * 10)
+    assert np.abs(frames - frames[0])[:, labels == CAR].mean(axis=(1, 2)).max() < 4
+
+
+@pytest.mark.parametrize("look_ahead", [None, 0])
+@pytest.mark.parametrize("mistake", ["missed", "truck", "shreds"])
+def test_a_car_stays_whole_through_two_frames_of_wrong_labels(model, mistake, look_ahead):
+    empty, (labels, _) = empty_street(), with_a_car()
+    is_shred = np.random.default_rng(0).random((HEIGHT // 8, WIDTH // 8)).repeat(8, 0).repeat(8, 1) < 0.5
+    wrong = {"missed": empty, "truck": np.where(labels == CAR, TRUCK, labels), "shreds": np.where(is_shred, empty, labels)}
+    maps = *[labels] * 10, *[wrong[mistake].astype(np.uint8)] * 2, *[labels] * 4
+    _, before, *others = panels_of(model, *maps, look_ahead_seconds=look_ahead)[8:]
+    body = np.s_[142:164, 238:274]
+    for panels in others:
+        assert is_covered(panels)[body].mean() > 0.99
+        assert panels["frame"][body].mean((0, 1)) == pytest.approx(before["frame"][body].mean((0, 1)), abs=12)
+        if look_ahead is None:  # later frames also hold it still
+            assert np.abs(panels["frame"].astype(int) - before["frame"])[body].mean() < 15
+
+
+def test_a_fence_hides_the_car_behind_it_but_not_its_roof(model):
+    labels, (column, _) = with_a_car()
+    labels[154:190, 190:330] = FENCE
+    *_, panels = panels_of(model, *[labels] * 4)
+    shows_background = np.abs(panels["background"].astype(int) - panels["frame"]).max(axis=2) <= 4
+    assert shows_background[160:174, column - 20 : column + 20].mean() > 0.95
+    assert shows_background[136:150, column - 15 : column + 15].mean() < 0.2
+
+
+def test_a_board_is_one_flat_sign_that_fills_its_labels(model):
+    labels = empty_street()
+    labels[70:165, 398:402], labels[50:100, 360:440] = POLE, SIGN
+    (panels,) = panels_of(model, labels)
+    rows, columns = np.nonzero(is_covered(panels)[40:110, 350:450])
+    assert is_covered(panels)[56:94, 376:428].all()
+    assert len(rows) > 0.93 * np.ptp(rows) * np.ptp(columns)  # no vehicle fills its box
+    down_its_texture = panels["places"][56:94, 376:428, 1].astype(int)
+    assert down_its_texture[-4:].mean() > 2 * down_its_texture[:4].mean()
+
+
+def test_an_object_has_its_own_flow(model):
+    labels, (column, row) = with_a_car()
+    maps = [np.where(np.roll(labels, 3 * time, axis=1) == CAR, CAR, empty_street()).astype(np.uint8) for time in range(8)]
+    flow, _ = last_flow_and_mask(model, *maps)
+    assert flow[0, row, column + 21] == pytest.approx(-3, abs=1)
+    assert abs(flow[0, row + 60, column]) < 0.5
+
+
+def test_the_mask_takes_more_of_the_past_where_the_labels_are_suddenly_wrong(model):
+    labels, wrong = empty_street(), empty_street()
+    wrong[200:230, 300:380] = FENCE
+    _, mask = last_flow_and_mask(model, *[labels] * 4, wrong)
+    assert mask[205:225, 310:370].mean() < np.median(mask[200:230, 100:200]) - 0.03
+
+
+def test_the_frames_are_the_same_for_any_number_of_threads(model):
+    maps, before, results = [scene.labels for scene in drive(8, 5)], torch.get_num_threads(), []
+    try:
+        for count in (1, 2, 4):
+            torch.set_num_threads(count)
+            results.append(drawn(model, *maps))
+            assert torch.get_num_threads() == count
+    finally:
+        torch.set_num_threads(before)
+    assert all(np.array_equal(results[0], other) for other in results[1:])
+
+
+def test_without_a_look_ahead_it_draws_the_frames_of_a_session(model):
+    maps, session = [scene.labels for scene in drive(8, 5)], model.session(SIZE, table=TABLE)
+    assert np.abs(drawn(model, *maps, look_ahead=0) - [session.step(one) for one in maps]).max() <= 2
+
+
+def test_what_follows_a_cut_does_not_change_what_precedes_it(model):
+    maps = [scene.labels for scene in drive(8, 4)]
+    elsewhere = [scene.labels for scene in Drive(seed=7, road="highway", size=SIZE).frames(3)]
+    assert np.array_equal(drawn(model, *maps, *elsewhere)[:4], drawn(model, *maps))
+
+
+def test_more_cars_than_it_can_follow_leave_the_nearest_ones_drawn(model):
+    labels, (column, row) = with_a_car()
+    for number in range(90):
+        top, left = 100 + 9 * (number // 30), 2 + 17 * (number % 30)
+        labels[top : top + 7, left : left + 11] = CAR
+    assert is_covered(panels_of(model, *[labels] * 3)[-1])[row, column]
+
+
+@pytest.mark.parametrize("error", [OSError(errno.ENOSPC, "No space left on device"), KeyboardInterrupt()])
+def test_an_error_ends_all_threads_and_leaves_no_file(model, tmp_path, error):
+    def fail(_):
+        raise error
+
+    maps, before = np.stack([empty_street()] * 40), torch.get_num_threads()
+    torch.set_num_threads(2)
+    try:
+        with pytest.raises((type(error), vidgen.errors.OutputError)):
+            model.translate(maps, table=TABLE).save(tmp_path / "street.mp4", on_frame=fail)
+        assert torch.get_num_threads() == 2
+    finally:
+        torch.set_num_threads(before)
+    assert not list(tmp_path.iterdir())
+    assert not [thread for thread in threading.enumerate() if thread.name.startswith("vidgen-data")]
+
+
+def test_weights_without_the_optional_layers_load_as_zeros(model):
+    generator = nn.SequentialGenerator.from_pretrained("street-hd")
+    optional = optional_weights(generator)
+    assert all(generator.get_parameter(name).any() for name in optional)
+    generator.load_state_dict({name: value for name, value in generator.state_dict().items() if name not in optional})
+    assert len(optional) == 10
+    assert not any(generator.get_parameter(name).any() for name in optional)
+
+
+def test_every_weight_shapes_the_frames(model):
+    generator = nn.SequentialGenerator.from_pretrained("street-hd").requires_grad_(True)
+    maps = np.stack([scene.labels[::2, ::2] for scene in drive(8)])
+    generator(**nn.generator_inputs(model, maps, table=TABLE))[0].frames.square().sum().backward()
+    assert [name for name, weight in generator.named_parameters() if weight.grad is None or not weight.grad.any()] == []
+
+
 def test_it_draws_the_stored_frames(model):
-    """Models that were fine-tuned from it must keep their frames, so the generator's arithmetic may not change."""
+    """A single sign is too small to move the mean, so each square of 16 pixels is compared too."""
     with np.load(Path(__file__).parents[1] / "fixtures/stored/street_hd.npz") as stored:
-        assert np.abs(drawn(model, *stored["labels"]) - stored["frames"]).mean() < 0.5
+        errors = np.abs(drawn(model, *stored["labels"]) - stored["frames"]).mean(axis=3)
+        assert (stored["labels"] == SIGN).any()
+    assert errors.mean() < 0.5
+    assert max(cv2.blur(one, (16, 16)).max() for one in errors) < 6
 
 
 @pytest.mark.slow
@@ -162,7 +318,7 @@ def test_its_graph_draws_the_same_frames(model, tmp_path):
     graph = tmp_path / "street.onnx"
     assert cli.main(["export", "street-hd", "--size", f"{WIDTH}x{HEIGHT}", "-o", str(graph)]) == 0
     maps = [scene.labels for scene in drive(8)]
-    assert np.abs(drawn(vidgen.load(graph, backend="onnxruntime"), *maps) - drawn(model, *maps)).mean() < 0.5
+    assert np.abs(drawn(vidgen.load(graph, backend="onnxruntime"), *maps) - drawn(model, *maps, look_ahead=0)).mean() < 0.5
 
 
 def test_the_file_is_small():

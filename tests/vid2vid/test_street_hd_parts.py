@@ -4,21 +4,25 @@ import numpy as np
 import pytest
 import torch
 
+from flow.warp import warp
 from vidgen.kernels import compiler
 from vidgen.vid2vid.generators.street_hd import (
     background,
     camera,
+    cast,
     catalog,
     decoder,
     fast,
     grids,
     ground,
     layers,
+    outlines,
     places,
     tracks,
     walls,
 )
 from vidgen.vid2vid.generators.street_hd.camera import Camera
+from vidgen.vid2vid.generators.street_hd.cast import Cast
 from vidgen.vid2vid.generators.street_hd.catalog import CAMERA_HEIGHT_M, FOCAL_LENGTH, KIND_NAMES, KINDS, Surface
 from vidgen.vid2vid.generators.street_hd.geometry import Geometry
 from vidgen.vid2vid.generators.street_hd.textures import Places, Textures, as_bytes
@@ -80,11 +84,13 @@ def test_each_house_is_a_plane_whatever_the_noise():
 @pytest.mark.long
 def test_dashes_come_nearer_by_the_way_that_the_camera_goes():
     y = torch.linspace(0.05, 0.3, 2000)[:, None]
-    road = ground.observe(torch.tensor([[-1.65, 0, 0]]), torch.tensor([[-9.0, 9, -9, -9]]), torch.zeros(2))
+    road = ground.observe(torch.tensor([[-1.65, 0, 0]]), torch.tensor([[-9.0, 9, -9, -9, -9]]), torch.zeros(2))
 
     def dash_m(road):
         on_ground = ground.rows_of(y, 2048, road, moving()).at(grids.middles(2048, y.device))
-        is_dash = (ground.markings(on_ground, road) > 0.5) & (on_ground.along_m > 8.5) & (on_ground.along_m < 15)
+        is_dash = (
+            (ground.markings(on_ground, road, torch.tensor(-0.7)) > 0.5) & (on_ground.along_m > 8.5) & (on_ground.along_m < 15)
+        )
         assert on_ground.across_m[is_dash].mean() == pytest.approx(-1.65, abs=0.02)
         return float(on_ground.along_m[is_dash].min())
 
@@ -109,49 +115,132 @@ def test_maps_without_outlines_keep_the_expected_speed():
     assert float(fit.motion[0, 0]) == pytest.approx(float(moving(0.7).speed))
 
 
-def votes_for(*objects):
+def votes_for(*objects, heading=1.0):
     """A geometry in which some cells vote for objects of (kind, angle)."""
     scores, boxes = torch.full((1, 1, ROWS, COLUMNS), -9.0), torch.zeros(1, 4, ROWS, COLUMNS)
-    kinds, views = torch.zeros(1, len(KINDS), ROWS, COLUMNS), torch.tensor([1.0, 0, 1, 0]).view(1, 4, 1, 1) + boxes
+    kinds, views = torch.zeros(1, len(KINDS), ROWS, COLUMNS), torch.tensor([heading, 0, 1, 0]).view(1, 4, 1, 1) + boxes
     for number, (kind, angle) in enumerate(objects):
         cells = np.s_[10:13, 8 * number : 8 * number + 3]
         scores[0, 0][cells], scores[0, 0, 11, 8 * number + 1] = 0, 2
         boxes[0, :, *cells] = torch.tensor([angle, 0.02, -2.5, -2.8])[:, None, None]
         kinds[0, KIND_NAMES.index(kind)][cells] = 20
-    return Geometry(*[torch.full_like(scores, -4)] * 7, scores, boxes, views, kinds)
+    others = torch.full_like(scores, -4)
+    return Geometry(*[others] * 7, scores, boxes, views, kinds, others, others + 1.7, others, others)
 
 
 def followed(*frames):
+    """Yield the tracks of each frame, which is a list of objects or a geometry."""
     found, num_born = Tracks.of_table(torch.zeros(1, tracks.NUM_TRACKS, tracks.NUM_FIELDS)), torch.zeros(1, 1)
-    for objects in frames:
-        found, num_born = tracks.follow(found, num_born, votes_for(*objects), moving())
-    return found
+    for frame in frames:
+        found, num_born = tracks.follow(found, num_born, frame if isinstance(frame, Geometry) else votes_for(*frame), moving())
+        yield found
 
 
-def angles_by_identity(found):
-    shown = found.opacity[0, :, 0] > 0
-    return dict(zip(found.identity[0, shown, 0].tolist(), found.box[0, shown, 0].tolist(), strict=True))
+def casts(frames, look_ahead):
+    every, chosen = list(followed(*frames)), [Cast.of_table(torch.zeros(1, tracks.NUM_TRACKS, cast.NUM_FIELDS))]
+    for time in range(len(frames)):
+        chosen.append(cast.choose(every[time : time + 1 + look_ahead], chosen[-1], torch.tensor([time == 0]), look_ahead, 0.05))
+    return chosen[1:]
+
+
+def angles_by_identity(chosen):
+    shown = chosen.is_drawn[0, :, 0] > 0
+    return dict(zip(chosen.identity[0, shown, 0].tolist(), chosen.box[0, shown, 0].tolist(), strict=True))
+
+
+def numbers_drawn(frames, look_ahead):
+    return "".join(str(int(chosen.is_drawn.sum())) for chosen in casts(frames, look_ahead))
+
+
+def seen_in(pattern, angle=0.1):
+    return [[("car", angle)] if mark == "x" else [] for mark in pattern]
 
 
 def test_objects_keep_their_identities_while_they_move_and_through_a_missed_frame():
     frames = [[("car", -0.3 + 0.01 * time), ("car", 0.2), ("pedestrian", 0.2)] for time in range(12)]
     frames[6] = []
-    first, last = angles_by_identity(followed(frames[0])), angles_by_identity(followed(*frames))
+    first, *_, last = map(angles_by_identity, casts(frames, look_ahead=0))
     assert len(first) == 3
     assert last == pytest.approx({identity: angle + 0.11 * (angle < 0) for identity, angle in first.items()}, abs=0.005)
 
 
-def test_an_object_without_votes_fades_out():
-    assert not angles_by_identity(followed([("car", 0.0)], *[[]] * 8))
+@pytest.mark.parametrize(
+    ("seen", "look_ahead", "drawn"),
+    [
+        ("..xxxxxx............", 6, "00000000000000000000"),
+        ("..xxxxxxxx..........", 6, "00111111110000000000"),
+        ("xxx.................", 6, "00000000000000000000"),
+        ("xxxxxxx.....xxx.....", 6, "11111111111111100000"),
+        ("..................xx", 6, "00000000000000000000"),
+        ("xx", 6, "11"),
+        ("..xx................", 0, "00000000000000000000"),
+        ("..xxxxx..x..........", 0, "00001111111110000000"),
+    ],
+)
+def test_an_object_is_drawn_for_good_or_not_at_all(seen, look_ahead, drawn):
+    assert numbers_drawn(seen_in(seen), look_ahead) == drawn
+
+
+def test_a_passing_car_is_drawn_until_it_has_left_the_frame():
+    frames = [[("car", 0.3 + 0.015 * time)] if time < 12 else [] for time in range(20)]
+    angles = [list(angles_by_identity(chosen).values()) for chosen in casts(frames, look_ahead=6)]
+    half_width = np.exp(-2.5) / 2
+    assert max(angle for found in angles for angle in found) - half_width > catalog.FRAME_ANGLE
+
+
+def test_an_object_keeps_its_kind_and_its_heading():
+    frames = [votes_for(("car", 0.1))] * 8 + [votes_for(("truck", 0.1), heading=-1.0)] * 12
+    for look_ahead in (0, 6):
+        last = casts(frames, look_ahead)[-1]
+        assert (KIND_NAMES[last.kind[0, 0].argmax()], last.view[0, 0].tolist()) == ("car", pytest.approx([1, 0], abs=1e-3))
+
+
+def test_later_frames_calm_a_trembling_box():
+    noise = np.random.default_rng(0).normal(0, 0.008, 30)
+    frames = [[("car", float(0.005 * time + error))] for time, error in enumerate(noise)]
+
+    def jerk(look_ahead):
+        return np.diff([float(chosen.box[0, 0, 0]) for chosen in casts(frames, look_ahead)], n=2).std()
+
+    assert jerk(8) < jerk(0) / 3
 
 
 def test_a_paint_goes_to_the_vehicle_at_its_point():
-    found = followed([("car", -0.3), ("car", 0.2), ("pedestrian", 0.2)])
-    brush = torch.tensor([[[0.5 + FOCAL_LENGTH * np.tan(0.2), 0.55, 0.9, 0.1, 0.1, 1]]], dtype=torch.float32)
-    painted = tracks.painted(found, brush, moving(), HEIGHT)
+    (found,) = casts([[("car", -0.3), ("car", 0.2), ("pedestrian", 0.2)]], look_ahead=0)
+    brush = torch.tensor([[[0.5 + FOCAL_LENGTH * np.tan(0.2), 0.55, 0.9, 0.1, 0.1, 1], [0.5, 0.55, 0, 0, 1, 1]]]).float()
+    painted, is_hit = cast.painted(found, brush, moving().horizon, HEIGHT)
     (row,) = painted.paint[0, :, 3].nonzero()[:, 0].tolist()
+    assert is_hit.tolist() == [[True, False]]
     assert painted.paint[0, row].tolist() == pytest.approx([0.9, 0.1, 0.1, 1])
     assert (float(painted.box[0, row, 0]), KIND_NAMES[painted.kind[0, row].argmax()]) == (pytest.approx(0.2), "car")
+
+
+def test_features_are_warped_like_images():
+    torch.manual_seed(0)
+    features, flow = torch.rand(2, 5, 8, 16), 4 * torch.randn(2, 2, 8, 16)
+    torch.testing.assert_close(grids.warped_features(features, flow), warp(features, flow))
+
+
+@pytest.mark.parametrize("curb_m", [-4.0, 1.8, 3.0])
+def test_the_distance_to_the_edge_of_the_road_is_found_up_to_the_sides_of_the_frame(curb_m):
+    x, y = grids.positions(torch.empty(256, 512), 0.5)
+    beyond_m = (x * CAMERA_HEIGHT_M / y.clamp(min=1e-3) - curb_m) * np.sign(curb_m)
+    surfaces = torch.where(y < 0, Surface.SKY, torch.where(beyond_m > 0, Surface.PAVEMENT, Surface.ROAD))
+    found_m = grids.resized(
+        outlines.road_edge(grids.class_shares(surfaces[None], 2, len(Surface)), moving().horizon, 0.5), (256, 512)
+    )
+    is_near = (beyond_m.abs() < 0.3) & (y > 0.05) & (y < 0.22)
+    assert (found_m[0, 0] - beyond_m)[is_near].abs().quantile(0.98) < 0.06
+
+
+@pytest.mark.parametrize("width_px", [4, 12])
+def test_a_pole_is_bright_on_its_left_and_dark_on_its_right(width_px):
+    surfaces = torch.zeros(1, 8, 128, dtype=torch.int64)
+    surfaces[..., 61 : 61 + width_px] = Surface.POLE
+    light = grids.resized(outlines.pole_light(grids.class_shares(surfaces, 4, len(Surface))), (8, 128))[0, 0, 4, 61 : 61 + width_px]
+    assert (light.diff() < 0).all()
+    assert float(light.mean()) == pytest.approx(1, abs=0.1)
+    assert light[0] > 1.3 > 0.7 > light[-1]
 
 
 def stripes():
@@ -196,30 +285,54 @@ def test_the_compiled_background_is_the_plain_one():
     textures = Textures([64] * len(catalog.SWATCHES), 64, num_halvings=4).requires_grad_(False)
     textures.colors.uniform_(-0.5, 0.5)
     textures.tones.uniform_(-0.02, 0.02)
-    road = ground.observe(torch.tensor([[-1.6, 0.1, 0.002]]), torch.tensor([[9.0, 9, 0, -9]]), torch.tensor([5.0, 7]))
-    scenery = background.Scenery(
-        moving(), torch.ones(1, 1, 1), walls.lots_of(corridor(), size[1]), road, torch.rand(walls.NUM_LOTS)
-    )
-    classes, confirmed = torch.randint(catalog.NUM_CLASSES, (1, *size)), torch.rand(1, ROWS, COLUMNS, catalog.NUM_CLASSES).round()
+    road = ground.observe(torch.tensor([[-1.6, 0.1, 0.002]]), torch.tensor([[9.0, 9, 0, -9, 9]]), torch.tensor([55.0, 7]))
+    lots = walls.lots_of(corridor(), size[1])
+    scenery = background.Scenery(moving(), torch.ones(1, 1, 1), lots, road, torch.rand(walls.NUM_LOTS))
+    classes, labels = torch.randperm(1 + catalog.RIDER), torch.randint(-1, catalog.RIDER, (1, *size))
+    confirmed = torch.rand(1, ROWS, COLUMNS, catalog.NUM_CLASSES).round()
     confirmed[..., len(Surface) :] = 0
     likeliest = torch.randint(len(Surface), (1, 2 * ROWS, 2 * COLUMNS))
     shading = decoder.Shading(0.5 + torch.rand(1, 1 + len(decoder.OWN_GAINS), 24, 50), torch.rand(1, 1, 24, 50), torch.empty(0))
 
-    surfaces, layout = background.surfaces_of(classes, confirmed, likeliest), background.layout_of(scenery, size[0])
-    colors = background.draw(textures, surfaces, layout)
+    surfaces = background.surfaces_of(classes[labels], confirmed, likeliest)
+    layout = background.layout_of(scenery, torch.rand(1, len(Surface), 24, 50), size[0])
+    layout = layout._replace(edge_m=ground.EDGE_REACH_M * (2 * torch.rand(1, *size) - 1), openness=torch.rand(1, *size) - 0.5)
+    colors, shown = background.draw(textures, surfaces, layout)
     with torch.inference_mode():
-        assert torch.equal(fast.surfaces_of(classes, confirmed, likeliest), surfaces)
-        errors = (fast.background_of(textures, surfaces, layout) - colors).abs()
-        compiled = fast.shaded(colors, surfaces, shading)
+        assert torch.equal(fast.surfaces_of(classes, labels, confirmed, likeliest), surfaces)
+        compiled_colors, compiled_shown = fast.background_of(textures, surfaces.clone(), layout)
+        blocks = grids.nearest(shown[:, ::12, ::20], size).contiguous()
+        compiled = fast.shaded(colors, blocks, shading)
+    errors = (compiled_colors - colors).abs()
+    assert {Surface.SKY, Surface.HOUSE, Surface.FOLIAGE} == set(shown[surfaces == Surface.FOLIAGE].tolist())
+    assert (compiled_shown != shown).float().mean() < 1e-3
     assert 0 < errors.mean() < BYTES / 10
-    assert (errors > BYTES).float().mean() < 1e-3  # rounding may choose another mipmap
-    torch.testing.assert_close(compiled, decoder.shaded(colors, surfaces, shading))
+    assert (errors > BYTES).float().mean() < 2e-3  # rounding may choose another mipmap, or open another gap
+    torch.testing.assert_close(compiled, decoder.shaded(colors, blocks, shading))
+
+
+@pytest.mark.long
+@needs_kernels
+@pytest.mark.usefixtures("checked_kernels")
+def test_the_compiled_blend_and_fit_are_the_plain_ones():
+    torch.manual_seed(0)
+    image, previous = torch.rand(2, 2, 3, 96, 200) - 0.5
+    arguments = image, previous, 3 * torch.randn(2, 2, 96, 200), *torch.rand(2, 2, 1, 24, 72)
+    level = torch.rand(2, 18, 16, 32)
+    cameras = Camera.of(0.05 * torch.rand(2, 2), torch.tensor([[0.1, 0.02, 0.01], [-0.05, -0.05, 0]]))
+    plain = fast.blended(*arguments), camera.normal_equations(level, cameras, 0.45)
+    with torch.inference_mode():
+        compiled = fast.blended(*arguments), fast.normal_equations(level, cameras, 0.45)
+    assert not torch.equal(compiled[0], plain[0])
+    torch.testing.assert_close(compiled[0], plain[0], atol=1e-3, rtol=0)
+    torch.testing.assert_close(compiled[1], plain[1], atol=0.05, rtol=1e-3)
 
 
 def crowd(count):
     """Objects of all styles, many of which overlap or leave the frame."""
     boxes = (torch.rand(count, 4) - torch.tensor([0.5, 0.5, -0.1, -0.1])) * torch.tensor([1.0, 0.3, 0.5, 0.3])
-    return places.Objects(torch.randint(len(catalog.STYLE_KINDS), (count,)), 6 * torch.rand(count), boxes, torch.rand(count, 3))
+    styles = torch.randint(len(catalog.STYLE_KINDS), (count,))
+    return places.Objects(styles, 6 * torch.rand(count), boxes, torch.rand(count, 3), torch.rand(count, 2))
 
 
 @pytest.mark.long
@@ -235,15 +348,17 @@ def test_the_compiled_foreground_is_the_plain_one():
     maps[:, 2:4] = (maps[:, 2:4] - torch.tensor([5, 0.2]).view(2, 1, 1)).clamp(min=torch.tensor([-9, 0]).view(2, 1, 1))
     maps = grids.resized(maps, catalog.CROP_SIZE).transpose(0, 1).flatten(1, 2)[None]
     opacity = (2 * torch.rand(count) - 0.3).clamp(0, 1)
-    sheet = layers.Sheet(crowd(count), opacity, maps, 1 + 9 * torch.rand(count), torch.tensor([0.0, -0.03]).view(2, 1, 1))
-    surfaces = torch.randint(len(Surface), (2, 96, 200))
+    horizons, motions = torch.tensor([0.0, -0.03]).view(2, 1, 1), 0.05 * torch.randn(count, 4)
+    sheet = layers.Sheet(crowd(count), opacity, maps, 1 + 9 * torch.rand(count), horizons, motions)
+    below = torch.randint(len(Surface), (2, 96, 200)), torch.rand(2, 3, 96, 200), torch.rand(2, 2, 96, 200)
 
-    plain = layers.draw(textures, sheet, surfaces)
+    plain = layers.draw(textures, sheet, *below)
     with torch.inference_mode():
-        compiled = fast.foreground_of(textures, sheet, surfaces)
-    assert (plain.mask > 0.9).float().mean() > 0.1
-    assert ((compiled.mask - plain.mask).abs() > 1e-3).float().mean() < 1e-3
-    errors = (compiled.over(torch.zeros(1)) - plain.over(torch.zeros(1))).abs()
+        compiled = fast.covered(textures, sheet, *below)
+    assert (plain.opacity > 0.9).float().mean() > 0.1
+    assert ((compiled.opacity - plain.opacity).abs() > 1e-3).float().mean() < 1e-3
+    assert ((compiled.flow - plain.flow).abs() > 1e-2).float().mean() < 1e-3
+    errors = (compiled.image - plain.image).abs()
     assert 0 < errors.mean() < BYTES / 10
     assert (errors > BYTES).float().mean() < 1e-3
 
@@ -251,9 +366,10 @@ def test_the_compiled_foreground_is_the_plain_one():
 def test_the_kept_maps_of_plates_are_those_of_any_pose_and_follow_the_weights():
     torch.manual_seed(0)
     network, objects, outline = places.PlaceNetwork(), crowd(8), torch.rand(8, 1, *catalog.CROP_SIZE)
+    assert 0 < places.is_solid(objects.style).sum() < 8
     for _ in range(2):
         with torch.inference_mode():
-            kept = network(objects, outline)
+            kept = fast.crops_of(network, objects, outline)
         with torch.no_grad():
             torch.testing.assert_close(kept, network(objects, outline), atol=1e-4, rtol=1e-4)
             network.styles.weight.normal_()

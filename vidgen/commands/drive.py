@@ -63,7 +63,7 @@ class GenerateDrive(Task):
     """With --pairs: give all houses one of three similar facades, which a small network learns sooner."""
     truth: Annotated[bool, Option(several="never")] = False
     """With --pairs: also write what street-hd learns from: depth, camera motion, whole boxes, styles and places on objects. This
-    takes about half a minute and 10 MB for each drive."""
+    takes about 40 seconds and 30 MB for each drive."""
     seed: Seed = 0
     overwrite: Overwrite = False
 

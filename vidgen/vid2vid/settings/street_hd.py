@@ -10,7 +10,7 @@ from pydantic import Field
 from vidgen.errors import ConfigError
 from vidgen.translators.settings import DataFacts, Material, Weight
 from vidgen.types import Input
-from vidgen.vid2vid.generators.street_hd.catalog import NUM_CLASSES, Surface, class_of
+from vidgen.vid2vid.generators.street_hd.catalog import RIDER, Surface, class_of
 from vidgen.vid2vid.settings.base import BaseConfig, GeneratorSettings
 
 Steps = Annotated[int, Field(ge=0)]
@@ -19,19 +19,25 @@ Steps = Annotated[int, Field(ge=0)]
 class StreetHdSettings(GeneratorSettings):
     """A generator of streets that predicts places, and looks them up in learned textures.
 
-    Its first three stages learn from the truth that `vidgen data drive --pairs N --truth` writes. `schedules` then train its
+    Its first stages learn from the truth that `vidgen data drive --pairs N --truth` writes. `schedules` then train its
     shading and its occlusion mask on clips.
     """
 
     kind: Literal["street-hd"] = "street-hd"
-    classes: tuple[Annotated[int, Field(ge=0, lt=NUM_CLASSES)], ...] = ()
+    classes: tuple[Annotated[int, Field(ge=0, le=RIDER)], ...] = ()
     """What each label is drawn as. It follows from the names in the label table."""
     geometry_steps: Steps = 0
     """Steps in which it learns depth, the camera's motion, the lanes, and the boxes of objects."""
+    sequence_steps: Steps = 0
+    """Further steps, on sequences of eight frames, in which it learns to read its own last prediction."""
     texture_steps: Steps = 0
     """Steps in which it learns the textures of houses, trees and the ground."""
     object_steps: Steps = 0
     """Steps in which it learns the places on objects, and their textures."""
+    mask_steps: Steps = 0
+    """Steps after all others, in which the occlusion mask learns to hide the errors of label maps."""
+    follows_outlines: bool = True
+    """Let the limbs of people follow their labels. Otherwise they stride by themselves, which ragged labels cannot blur."""
     tunes_textures: bool = False
     """Let the background's textures also learn from the clips. The model then holds pieces of their frames."""
     carries_places: bool = True

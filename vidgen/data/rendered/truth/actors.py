@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import functools
-from typing import NamedTuple
+from typing import NamedTuple, Protocol
 
 import numpy as np
 from numpy.random import Generator
@@ -29,6 +29,8 @@ _CELLS_M = (0.08, 0.16, 0.3)
 _CELL_PER_DISTANCE = 0.007
 _FIGURE_CELL = 0.035
 """In heights of the figure."""
+_MIN_STRIDING_SPEED = 0.3
+"""Meters a second. A slower figure stands at rest."""
 _FIGURE_LABELS = {
     "pedestrian": ("person", "person"),
     "cyclist": ("rider", "bicycle"),
@@ -40,53 +42,92 @@ _FIGURE_LABELS = {
 FIGURE_KINDS = {kind.name: kind for kind in BY_CLASS.values()}
 _POLYGONS = {"round sign": (12, 1), "warning sign": (3, -1), "yield sign": (3, 1), "diamond sign": (4, 1)}
 """The corners of a sign, and whether the first one points down or up."""
-_RECTANGLES_M = {"square sign": ((0.4, 0.8), (0.5, 0.9)), "board": ((0.9, 3.2), (0.5, 2.0)), "beacon": ((0.2, 0.35), (0.8, 1.3))}
+_RECTANGLES_M = {"square sign": ((0.4, 0.8), (0.5, 0.9)), "board": ((0.9, 4.5), (0.5, 3.5)), "beacon": ((0.2, 0.35), (0.8, 1.3))}
 """The ranges of the width and the height."""
 PLATE_KINDS = (*_POLYGONS, *_RECTANGLES_M, "traffic light")
 
 
+class Model(Protocol):
+    """The triangles of an object in its own coordinates."""
+
+    def after(self, way_m: float, /) -> Solid:
+        """Return them as they are after it has come some way."""
+
+
+class Rigid(NamedTuple):
+    """A model without moving parts."""
+
+    solid: Solid
+
+    def after(self, way_m: float) -> Solid:
+        """See `Model`."""
+        return self.solid
+
+
 class Actor(NamedTuple):
-    """An object of some kind in the catalog: its triangles in its own coordinates, its pose, and its speed in meters a second."""
+    """An object of some kind in the catalog, with its pose and its speed in meters a second."""
 
     kind: str
-    model: Solid
+    model: Model
     pose: Pose
     speed: float = 0.0
 
-    def solid_at(self, time_s: float) -> Solid:
-        """Return its triangles in the world, after it has moved straight ahead for some time."""
+    @property
+    def strides(self) -> bool:
+        """Whether it is a figure that moves its legs."""
+        return self.kind in FIGURE_KINDS and self.speed > _MIN_STRIDING_SPEED
+
+    def pose_at(self, time_s: float) -> Pose:
+        """Return its pose after it has moved straight ahead for some time."""
         (position_m,) = self.pose.place(np.array([[0, 0, self.speed * time_s]]))
-        return self.model.at(Pose(position_m, self.pose.heading))
+        return Pose(position_m, self.pose.heading)
+
+    def solid_at(self, time_s: float) -> Solid:
+        """Return its triangles in the world at that time."""
+        return self.model.after(self.speed * time_s).at(self.pose_at(time_s))
+
+
+class _Figure(NamedTuple):
+    """A model that strides or pedals. The phase counts cycles of that motion, and a swing of 0 is the pose at rest."""
+
+    kind: str
+    number: int
+    height_m: float
+    phase: float
+    swing: float
+
+    def after(self, way_m: float) -> Solid:
+        mesh, faces = figures.mesh(self.kind, self.number), _simplified_faces(self.kind, self.number)
+        corners_m = self.height_m * mesh.points_at(self.phase + way_m / FIGURE_KINDS[self.kind].cycle_m, self.swing)[faces]
+        is_mount = mesh.surface[faces[:, 0], 1] > np.mean(mesh.pieces < Piece.FRAME)
+        labels = np.array([TABLE.names.index(name) for name in _FIGURE_LABELS[self.kind]], np.uint8)[is_mount.astype(int)]
+        return Solid(np.vstack([corners_m, corners_m[:, ::-1]]), np.tile(labels, 2))  # its triangles face either way
 
 
 def of_road_user(user: RoadUser, speed: float, distance_m: float, random: Generator, *, is_detailed: bool) -> Actor:
     """Return a road user with one of the renderer's meshes, or with the plain body that `data drive` gives it."""
-    name, plain = user.body.name, user.body.after(user.way_m)
-    size_m = np.ptp(plain.corners_m, axis=(0, 1))
+    name = user.body.name
     if name in BY_CLASS:
         kind = BY_CLASS[name].name
-        return Actor(kind, figure(kind, random) if is_detailed else plain, user.pose, speed)
-    kind = "van" if name == "car" and size_m[1] > _MIN_VAN_M else name
-    return Actor(kind, vehicle(kind, distance_m, random) if is_detailed else plain, user.pose, speed)
+        return Actor(kind, figure(kind, speed, random) if is_detailed else user.body, user.pose, speed)
+    height_m = np.ptp(user.body.after(0).corners_m[..., 1])
+    kind = "van" if name == "car" and height_m > _MIN_VAN_M else name
+    return Actor(kind, vehicle(kind, distance_m, random) if is_detailed else user.body, user.pose, speed)
 
 
-def vehicle(kind: str, distance_m: float, random: Generator) -> Solid:
+def vehicle(kind: str, distance_m: float, random: Generator) -> Model:
     """Make a vehicle in slightly random proportions, with the detail that shows at some distance."""
     cell_m = max((cell_m for cell_m in _CELLS_M if cell_m <= _CELL_PER_DISTANCE * distance_m), default=_CELLS_M[0])
     corners_m = _simplified_vehicle(str(random.choice(VEHICLE_SHAPES[kind])), cell_m) * random.uniform(0.9, 1.1, 3)
     label = TABLE.names.index("car" if kind == "van" else kind)
-    return Solid(corners_m, np.full(len(corners_m), label, np.uint8))
+    return Rigid(Solid(corners_m, np.full(len(corners_m), label, np.uint8)))
 
 
-def figure(kind: str, random: Generator) -> Solid:
+def figure(kind: str, speed: float, random: Generator) -> Model:
     """Make a pedestrian, a rider or a parked two-wheeler in a random phase of its motion."""
     number = int(random.integers(figures.count(kind)))
-    mesh, faces = figures.mesh(kind, number), _simplified_faces(kind, number)
     height_m = FIGURE_KINDS[kind].height_m * random.uniform(0.85, 1.1)
-    corners_m = height_m * mesh.points_at(random.random(), swing=min(1, 2 * random.random()))[faces]
-    is_mount = mesh.surface[faces[:, 0], 1] > np.mean(mesh.pieces < Piece.FRAME)
-    labels = np.array([TABLE.names.index(name) for name in _FIGURE_LABELS[kind]], np.uint8)[is_mount.astype(int)]
-    return Solid(np.vstack([corners_m, corners_m[:, ::-1]]), np.tile(labels, 2))  # its triangles face either way
+    return _Figure(kind, number, height_m, phase=random.random(), swing=float(speed > _MIN_STRIDING_SPEED))
 
 
 def plate(kind: str, random: Generator) -> Solid:
@@ -95,7 +136,7 @@ def plate(kind: str, random: Generator) -> Solid:
         half_m = random.uniform(0.13, 0.25)
         return box(kind, (-half_m, half_m), (0, random.uniform(0.7, 1.1)), (-0.12, 0.12))
     if kind in _RECTANGLES_M:
-        width_m, height_m = (random.uniform(*sides_m) for sides_m in _RECTANGLES_M[kind])
+        width_m, height_m = (np.exp(random.uniform(*np.log(sides_m))) for sides_m in _RECTANGLES_M[kind])
         return box("traffic sign", (-width_m / 2, width_m / 2), (0, height_m), (0, 0.03))
     num_corners, direction = _POLYGONS[kind]
     face_m = direction * circle(random.uniform(0.28, 0.45) * (1.3 if num_corners < 5 else 1), num_corners)[:, [0, 2, 1]]

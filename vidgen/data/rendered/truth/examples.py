@@ -7,9 +7,10 @@ import numpy as np
 from numpy.random import Generator
 
 from vidgen.data.drives.solids import TABLE
-from vidgen.data.label_errors import LabelErrors, trembling
+from vidgen.data.label_errors import trembling
 from vidgen.data.rendered.pairs import Hood
 from vidgen.data.rendered.truth.glimpses import Glimpse
+from vidgen.data.rendered.truth.mistakes import Mistakes
 from vidgen.data.rendered.truth.portraits import PLACE_STEPS, Portrait
 from vidgen.media.label_names import lineage
 from vidgen.vid2vid.generators.street_hd import catalog
@@ -23,7 +24,9 @@ _CLASSES = np.array([catalog.class_of(tuple(lineage(name))) for name in TABLE.na
 _ROAD, _PAINT, _HOOD = map(TABLE.names.index, ("road", "lane marking", "ego vehicle"))
 _RIGHT_HAND_SHARE = 0.85
 """Outlines hardly tell a car's front from its rear, so the network should expect the more common side of traffic."""
-_UNMARKED_SHARE, _HOOD_SHARE, _ERROR_SHARE, _SMOOTHED_SHARE, _INSTANCE_SHARE = 0.7, 0.1, 0.75, 0.4, 0.25
+_UNMARKED_SHARE, _HOOD_SHARE, _MISTAKEN_SHARE, _INSTANCE_SHARE = 0.7, 0.1, 0.8, 0.2
+_FIRST_FRAME_SHARE = 0.25
+"""Of the examples that begin as a video does, without an earlier label map."""
 _MIN_OBJECT_PIXELS = 12
 """An object that shows fewer pixels gets a lower score."""
 _PEAK_WIDTH = 0.75
@@ -33,46 +36,47 @@ _AREA_POWER = 0.4
 _VEHICLE_WEIGHT = 2.0
 
 
-def of_glimpse(glimpse: Glimpse, random: Generator, height: int) -> Example:
-    """Crop a glimpse to some rows, perhaps mirror it, and disturb its label maps. Classes become those of the catalog."""
+def of_glimpse(glimpse: Glimpse, random: Generator, height: int, num_frames: int = 1) -> Example:
+    """Take some frames and some rows of a glimpse, perhaps mirror them, and disturb their label maps.
+
+    Classes become those of the catalog. All results have a time axis.
+    """
     if _keeps_right(glimpse) != (random.random() < _RIGHT_HAND_SHARE):
         glimpse = _mirrored(glimpse)
-    top = CELL_PX * int(random.integers(1 + (len(glimpse.scenery) - height) // CELL_PX))
-    glimpse = _cropped(glimpse, top, height)
-    labels, instances, scenery, lanes = (
-        glimpse.labels.copy(),
-        glimpse.instances.copy(),
-        glimpse.scenery.copy(),
-        glimpse.lanes.copy(),
-    )
+    start = int(random.integers(1 + max(0, len(glimpse.camera) - num_frames)))
+    top = CELL_PX * int(random.integers(1 + (glimpse.labels.shape[1] - height) // CELL_PX))
+    glimpse = _cropped(glimpse.part(start, num_frames), top, height)
+    labels, instances, hidden, scenery, disparities, camera, lanes, objects = glimpse
 
     if random.random() < _UNMARKED_SHARE:
         labels[labels == _PAINT] = scenery[scenery == _PAINT] = _ROAD
     elif (labels == _PAINT).any():
-        lanes[-len(catalog.LINES) :] = 0  # labeled markings need no others
+        lanes[:, -len(catalog.LINES) :] = 0  # labeled markings need no others
     if random.random() < _HOOD_SHARE:
-        hood = Hood(_HOOD, scenery.shape, random).mask
-        labels[:, hood], scenery[hood], instances[hood] = _HOOD, _HOOD, 0
-    if random.random() < _ERROR_SHARE:
-        errors = LabelErrors(TABLE.names, random)
-        labels = np.stack([errors.apply({"labels": one})["labels"] for one in labels]).astype(np.uint8)
-    if random.random() < _SMOOTHED_SHARE:
-        labels = np.stack([_smoothed(one) for one in labels])
+        hood = Hood(_HOOD, labels.shape[1:], random).mask
+        labels[:, hood], scenery[:, hood], instances[:, hood] = _HOOD, _HOOD, 0
+    if random.random() < _MISTAKEN_SHARE:
+        labels = Mistakes(glimpse, random).labels()
+    if random.random() < _FIRST_FRAME_SHARE:
+        labels[0], camera[0, 2:5] = labels[1], 0
 
+    classes, votes = _CLASSES[labels], list(map(_votes, instances, hidden, objects))
     return {
-        "labels": _CLASSES[labels].astype(np.int64),
-        "object_ids": instances.astype(np.int64) * (random.random() < _INSTANCE_SHARE),
-        "surfaces_behind": _CLASSES[scenery].clip(max=len(Surface) - 1).astype(np.int64),
-        "disparities": glimpse.disparities.astype(np.float32),
-        "camera": glimpse.camera,
+        "labels": classes[1:].astype(np.int64),
+        "labels_before": classes[:-1],
+        "object_ids": instances * (random.random() < _INSTANCE_SHARE),
+        "surfaces_behind": _CLASSES[scenery].clip(max=len(Surface) - 1),
+        "is_object": instances > 0,
+        "disparities": disparities.astype(np.float32),
+        "camera": camera,
         "lanes": lanes,
-        **_votes(instances, glimpse.objects),
+        **{name: np.stack([one[name] for one in votes]) for name in votes[0]},
     }
 
 
 def _keeps_right(glimpse: Glimpse) -> bool:
     """Tell whether vehicles on the right mostly point away from the camera."""
-    kinds, views, angles = glimpse.objects[:, :3].T
+    kinds, views, angles = glimpse.objects[glimpse.is_shown][:, :3].T
     return bool(np.sum(_is_vehicle(kinds) * np.cos(views + angles) * np.tanh(10 * angles)) >= 0)
 
 
@@ -81,31 +85,24 @@ def _is_vehicle(kinds: np.ndarray) -> np.ndarray:
 
 
 def _mirrored(glimpse: Glimpse) -> Glimpse:
-    left_m, slope, curvature, *exists = glimpse.lanes
-    labels, instances, scenery, disparities = (maps[..., ::-1] for maps in glimpse[:4])
-    lanes = np.array([-left_m - catalog.LANE_M, -slope, -curvature, *exists[::-1]], np.float32)
+    left_m, slope, curvature, *exists = glimpse.lanes.T
+    labels, instances, hidden, scenery, disparities = (maps[..., ::-1] for maps in glimpse[:5])
+    lanes = np.column_stack([-left_m - catalog.LANE_M, -slope, -curvature, *exists[::-1]])
     camera = glimpse.camera * np.array([-1, 1, 1, -1, 1, 1], np.float32)
-    objects = glimpse.objects * np.array([1, -1, -1, 1, 1, 1], np.float32)
-    return Glimpse(labels, instances, scenery, disparities, camera, lanes, objects)
+    objects = np.where(glimpse.is_shown[..., None], glimpse.objects * np.array([1, -1, -1, 1, 1, 1, 1], np.float32), 1)
+    return Glimpse(labels, instances, hidden, scenery, disparities, camera, lanes, objects)
 
 
 def _cropped(glimpse: Glimpse, top: int, height: int) -> Glimpse:
     rows, cells = slice(top, top + height), slice(top // CELL_PX, (top + height) // CELL_PX)
     camera = glimpse.camera.copy()
-    camera[1] -= (top + (height - len(glimpse.scenery)) / 2) / catalog.WORKING_WIDTH
-    maps = glimpse.labels[:, rows], glimpse.instances[rows], glimpse.scenery[rows], glimpse.disparities[:, cells]
-    return Glimpse(*maps, camera, glimpse.lanes, glimpse.objects)
+    camera[:, 1] -= (top + (height - glimpse.labels.shape[1]) / 2) / catalog.WORKING_WIDTH
+    labels, instances, hidden, scenery = (np.ascontiguousarray(maps[:, rows]) for maps in glimpse[:4])
+    return Glimpse(labels, instances, hidden, scenery, glimpse.disparities[:, :, cells], camera, glimpse.lanes, glimpse.objects)
 
 
-def _smoothed(labels: np.ndarray) -> np.ndarray:
-    """Fill the gaps between spokes and legs, and round the corners of objects, as segmenters do."""
-    is_object = (_CLASSES[labels] >= len(Surface)).view(np.uint8)
-    blobs = cv2.GaussianBlur(255 * is_object, (7, 7), 0) > 100
-    return np.where(blobs & (is_object == 0), cv2.dilate(labels * is_object, np.ones((5, 5), np.uint8)), labels)
-
-
-def _votes(instances: np.ndarray, objects: np.ndarray) -> Example:
-    """Return the object that each cell should vote for, its score there, and the weight of that cell."""
+def _votes(instances: np.ndarray, hidden: np.ndarray, objects: np.ndarray) -> Example:
+    """Return the object that each cell of a frame should vote for, its score there, and the weight of that cell."""
     dilated: np.ndarray = cv2.dilate(instances, np.ones((CELL_PX, CELL_PX), np.uint8))
     owners = dilated[CELL_PX // 2 :: CELL_PX, CELL_PX // 2 :: CELL_PX]
     count = 1 + len(objects)
@@ -123,10 +120,14 @@ def _votes(instances: np.ndarray, objects: np.ndarray) -> Example:
     np.minimum.at(nearest, owners, distances)
     scores = np.exp((nearest[owners] - distances) / 2) * (areas / _MIN_OBJECT_PIXELS).clip(max=1)[owners]
 
-    objects = np.vstack([np.ones(6, np.float32), objects])
+    objects = np.vstack([np.ones(7, np.float32), objects])
     importance = (areas / CELL_PX**2) ** _AREA_POWER * np.where(_is_vehicle(objects[:, 0]), _VEHICLE_WEIGHT, 1)
     weights = (importance / np.bincount(owners.ravel(), minlength=count).clip(min=1))[owners]
-    return {"scores": np.array([scores, weights], np.float32), "objects": objects[owners].transpose(2, 0, 1)}
+    return {
+        "scores": np.array([scores, weights], np.float32),
+        "objects": objects[owners].transpose(2, 0, 1),
+        "owners": np.stack([owners, hidden[CELL_PX // 2 :: CELL_PX, CELL_PX // 2 :: CELL_PX]]),
+    }
 
 
 def of_portrait(portrait: Portrait, random: Generator) -> Example:
@@ -144,6 +145,7 @@ def of_portrait(portrait: Portrait, random: Generator) -> Example:
         "object_style": portrait.style,
         "pose": portrait.pose,
         "paint": portrait.paint,
+        "gait": portrait.gait,
     }
 
 

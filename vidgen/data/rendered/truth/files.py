@@ -31,7 +31,7 @@ from vidgen.streets.library import Library
 
 FOLDER, SWATCHES = "truth", "swatches"
 GROUPS_PER_DRIVE = 8
-GLIMPSES_PER_GROUP, PORTRAITS_PER_GROUP = 16, 12
+GLIMPSES_PER_GROUP, PORTRAITS_PER_GROUP = 8, 32
 _FIRST_SHOT = 2**20
 """The roads of glimpses are numbered from here, so that they differ from those of the drives."""
 
@@ -52,7 +52,8 @@ def complete(root: Path, num_drives: int, seed: int, fixed: Mapping[str, Any], l
     if not (root / FOLDER / SWATCHES).is_dir():
         pictures = {f"{name}.png": images.encode_png(pixels) for name, pixels in swatches(library).items()}
         durable.write_folder(root / FOLDER / SWATCHES, pictures)
-    return {"glimpses": GLIMPSES_PER_GROUP * num_groups, "portraits": PORTRAITS_PER_GROUP * num_groups}
+    names = [path.name for folder in folders.values() for path in folder.iterdir()]
+    return {f"{kind}s": sum(name.startswith(kind) for name in names) for kind in ("glimpse", "portrait")}
 
 
 def list_records(split: Path, kind: type[Record]) -> list[Path]:
@@ -68,7 +69,7 @@ def read_record(path: Path, kind: type[Record]) -> Record:
     """
     try:
         with np.load(path, allow_pickle=False) as arrays:
-            return kind(*(arrays[name] for name in kind._fields))
+            return kind.read(arrays)
     except (OSError, EOFError, ValueError, KeyError, zipfile.BadZipFile, zlib.error) as error:
         raise InputError(
             f"{paths.display(path)}: is not a {kind.__name__.lower()} of a rendered data set ({error})",

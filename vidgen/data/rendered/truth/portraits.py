@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Mapping
 from typing import NamedTuple
 
 import cv2
@@ -38,8 +39,10 @@ _PLATES: dict[str, tuple[int | str, ...]] = {
     "traffic light": (66, 82),
 }
 """The cutout of the library or the texture of the town for each style."""
-_STYLE_ODDS = {Family.VEHICLE: 7.0, Family.FIGURE: 2.0, Family.PLATE: 0.4}
+_STYLE_ODDS = {Family.VEHICLE: 7.0, Family.FIGURE: 4.0, Family.PLATE: 0.4}
 _DISTANCES_M = (2.8, 45.0)
+_STRIDE_SHARE = 0.88
+"""The usual width of a pedestrian, relative to that of a whole stride."""
 _MIN_DEPTH_M = 1.1
 _END_DENSITY = 1.6
 """The front and the rear have this many times as many texels to the meter as the sides, which are mostly seen at a slant."""
@@ -57,6 +60,7 @@ class Portrait(NamedTuple):
         style: its number in the catalog, int64 [].
         pose: the view angle, and the box (middle and sides); float32 [5].
         paint: float32 [3].
+        gait: of a figure, the cosine and the sine of the phase of its steps, times their swing; float32 [2].
     """
 
     colors: np.ndarray
@@ -65,13 +69,20 @@ class Portrait(NamedTuple):
     style: np.ndarray
     pose: np.ndarray
     paint: np.ndarray
+    gait: np.ndarray
+
+    @classmethod
+    def read(cls, arrays: Mapping[str, np.ndarray]) -> Portrait:
+        """Read the arrays of a file, which may lack the gait."""
+        complete = {"gait": np.zeros(2, np.float32), **arrays}
+        return cls(*(complete[name] for name in cls._fields))
 
 
 class _Crop:
-    """The rays of a crop, and a pinhole camera that sees all of them."""
+    """The rays of a crop, and a pinhole camera that sees all of them. The box has a share of the points' width."""
 
-    def __init__(self, points_m: np.ndarray) -> None:
-        self.box = box_on_cylinder(points_m)
+    def __init__(self, points_m: np.ndarray, width_share: float = 1.0) -> None:
+        self.box = box_on_cylinder(points_m) * (1, 1, width_share, 1)
         across, down = _shares_of_box()
         angles, heights = self.box[0] + self.box[2] * across, self.box[1] + self.box[3] * down
         self.rays = np.dstack([np.sin(angles), heights, np.cos(angles)]).astype(np.float32)
@@ -103,6 +114,7 @@ class _Picture(NamedTuple):
     places: np.ndarray
     view: float
     box: np.ndarray
+    gait: tuple[float, float] = (0.0, 0.0)
 
 
 def portrait(library: Library, random: Generator) -> Portrait:
@@ -125,9 +137,8 @@ def portrait(library: Library, random: Generator) -> Portrait:
         places[..., 0] = (places[..., 0] - picture.view / math.tau) % 1
     places = np.rint(PLACE_STEPS * places.clip(0, 1) * (alpha > 0)[..., None]).astype(np.int16)
     cover = cv2.convertScaleAbs(np.dstack([alpha, picture.shadow]), alpha=255)
-    return Portrait(
-        colors, cover, places, np.array(style), np.array([picture.view, *picture.box], np.float32), paint.astype(np.float32)
-    )
+    pose, gait = np.array([picture.view, *picture.box], np.float32), np.array(picture.gait, np.float32)
+    return Portrait(colors, cover, places, np.array(style), pose, paint.astype(np.float32), gait)
 
 
 def _vehicle(kind: Kind, number: int, paint: np.ndarray, random: Generator) -> _Picture:
@@ -146,13 +157,17 @@ def _figure(kind: Kind, number: int, random: Generator) -> _Picture:
     phase, swing = random.random(), min(1, 2 * random.random())
     points = mesh.points_at(phase, swing)
     figure = Figure((1,), (0,), build, build.height_m, _random_pose(build.height_m * points, random), phase, swing)
-    crop = _Crop(figure.pose.place(build.height_m * points))
+
+    # A track's box does not follow each step, so this one is the same in all phases.
+    whole_cycle = np.vstack([mesh.points_at(one, swing) for one in np.arange(8) / 8])
+    crop = _Crop(figure.pose.place(build.height_m * whole_cycle), _STRIDE_SHARE if kind.is_round else 1.0)
     projection = crop.camera_px @ figure.placement
     surface, depth_m = rasterize(points, mesh.faces, mesh.surface, projection, _RENDERED_PX)
     at_rest, _ = rasterize(points, mesh.faces, mesh.key_frames[0], projection, _RENDERED_PX, background=(0, 0, 0))
     pixels = crop.resample(develop(shade(mesh, surface), depth_m < FAR_M, density=1))
     places = _places(crop.resample(at_rest, cv2.INTER_NEAREST), mesh.key_frames[0], kind)
-    return _Picture(pixels, crop.shadow(figure), places, figure.pose.heading, crop.box)
+    gait = swing * math.cos(math.tau * phase), swing * math.sin(math.tau * phase)
+    return _Picture(pixels, crop.shadow(figure), places, figure.pose.heading, crop.box, gait)
 
 
 def _plate(source: int | str, library: Library) -> _Picture:

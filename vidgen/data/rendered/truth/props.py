@@ -13,15 +13,15 @@ import numpy as np
 from numpy.random import Generator
 
 from vidgen.data.drives import models
-from vidgen.data.drives.solids import Solid, box, circle, loft
+from vidgen.data.drives.solids import Solid, box, circle, join, loft
 from vidgen.data.rendered.truth import actors
-from vidgen.data.rendered.truth.actors import Actor
+from vidgen.data.rendered.truth.actors import Actor, Rigid
 from vidgen.streets.planning.pinhole import Pose
 
 Placing = Callable[[float, float, float], Pose]
 """From meters ahead of the camera, meters aside from the center line, and an angle to the road, to a pose in the world."""
 
-_PLATE_ODDS = np.array([5, 2, 1.5, 1.5, 4, 3, 0, 5])
+_PLATE_ODDS = np.array([5, 2.5, 2, 1.5, 4, 5, 0, 5])
 """In the order of `actors.PLATE_KINDS`. Beacons stand on the ground, not on poles."""
 _FIGURE_ODDS = {"pedestrian": 0.62, "cyclist": 0.12, "bicycle": 0.14, "motorcycle": 0.06, "motorcyclist": 0.06}
 _VEHICLE_ODDS = {"car": 0.76, "van": 0.1, "truck": 0.07, "bus": 0.07}
@@ -69,21 +69,41 @@ class Props:
             plates, top_m = [], random.uniform(1.8, 2.8) if random.random() < 0.85 else random.uniform(4.5, 5.5)
             for kind in random.choice(actors.PLATE_KINDS, random.choice([1, 1, 2, 2, 3]), p=_PLATE_ODDS / _PLATE_ODDS.sum()):
                 model = actors.plate(str(kind), random)
-                plates.append(Actor(str(kind), model, Pose(pose.place(np.array([[0, -top_m, 0.13]]))[0], pose.heading)))
+                plates.append(Actor(str(kind), Rigid(model), Pose(pose.place(np.array([[0, -top_m, 0.13]]))[0], pose.heading)))
                 top_m += np.ptp(model.corners_m[..., 1]) + random.uniform(-0.02, 0.1)
             yield _pole(top_m - 0.2, random.uniform(0.035, 0.08)).at(pose), plates
+
+    def yards(self) -> Iterator[tuple[Solid, list[Actor]]]:
+        """Yield fences, walls and hedges, each with the vehicles that are parked behind it."""
+        random = self._random
+        for _ in range(random.poisson(0.8)):
+            side, start_m = random.choice([-1, 1]), random.uniform(5, 30)
+            aside_m = self._curb_m + random.uniform(-1, 2)
+            name, height_m = str(random.choice(["fence", "wall", "vegetation"], p=[0.7, 0.1, 0.2])), random.uniform(0.6, 1.4)
+            turn = random.choice([0, math.pi / 2, math.pi, -math.pi / 2])
+            is_across = abs(turn) == math.pi / 2
+            place_m, behind_m = (2.8, 2.8) if is_across else (5.5, 1.5)
+            places_m = start_m + place_m * np.arange(1, random.integers(2, 7))
+
+            vehicles = []
+            for ahead_m in places_m.tolist():
+                pose = self._place(ahead_m, side * (aside_m + behind_m), turn + random.normal(0, 0.05))
+                vehicles.append(Actor("car", actors.vehicle("car", ahead_m, random), pose))
+            along = box(name, (-0.05, 0.05), (0, height_m), (0, places_m[-1] - start_m + place_m))
+            across = box(name, (0, 6) if side > 0 else (-6, 0), (0, height_m), (-0.1, 0))
+            yield join([along, across]).at(self._place(start_m, side * aside_m, 0)), vehicles
 
     def actors(self) -> Iterator[Actor]:
         """Yield beacons, groups of people and two-wheelers, and vehicles that point anywhere."""
         random = self._random
         for _ in range(random.poisson(0.5)):
-            yield Actor("beacon", actors.plate("beacon", random), self._beside((7, 40), (-2.5, 0.5), math.pi))
+            yield Actor("beacon", Rigid(actors.plate("beacon", random)), self._beside((7, 40), (-2.5, 0.5), math.pi))
         for _ in range(random.poisson(2)):
             ahead_m, aside_m = random.uniform(6, 45), random.choice([-1, 1]) * (self._curb_m + random.uniform(-2.5, 2.5))
             for kind in random.choice(list(_FIGURE_ODDS), random.integers(1, 4), p=list(_FIGURE_ODDS.values())):
                 pose = self._place(ahead_m + random.normal(), aside_m + random.normal(0, 0.7), random.uniform(0, math.tau))
-                speed = actors.FIGURE_KINDS[str(kind)].speed * random.random()
-                yield Actor(str(kind), actors.figure(str(kind), random), pose, speed)
+                speed = actors.FIGURE_KINDS[str(kind)].speed * random.choice([0, 0.7, 1, 1.2])
+                yield Actor(str(kind), actors.figure(str(kind), speed, random), pose, speed)
         for kind in random.choice(list(_VEHICLE_ODDS), random.poisson(1.2), p=list(_VEHICLE_ODDS.values())):
             ahead_m = random.uniform(12, 60)
             pose = self._place(ahead_m, random.uniform(-1.4, 1.4) * self._curb_m, random.uniform(0, math.tau))

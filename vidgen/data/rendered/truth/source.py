@@ -16,7 +16,15 @@ from vidgen.data.rendered.truth.portraits import Portrait
 from vidgen.errors import InputError
 from vidgen.media import images, paths
 from vidgen.types import Batch, Condition
-from vidgen.vid2vid.generators.street_hd.catalog import GLIMPSES, PORTRAITS, SWATCH_HEIGHT, SWATCHES
+from vidgen.vid2vid.generators.street_hd.catalog import (
+    GLIMPSES,
+    MISTAKES,
+    PORTRAITS,
+    SEQUENCE_FRAMES,
+    SEQUENCES,
+    SWATCH_HEIGHT,
+    SWATCHES,
+)
 
 _PORTRAITS_PER_SAMPLE = 4
 """A portrait is much smaller than a frame, so each place in a batch holds several."""
@@ -44,9 +52,11 @@ class TruthSource:
 
     def batch(self, source: str, step: int, samples: Sequence[int]) -> Batch:
         """Return some samples of a step, which are numbered through the whole training."""
-        if source == GLIMPSES:
+        if source in (GLIMPSES, SEQUENCES, MISTAKES):
             height = int(np.random.default_rng([self._seed, 0, step]).choice(examples.HEIGHTS))
-            return _batch([examples.of_glimpse(*self._read(self._glimpses, Glimpse, sample), height) for sample in samples])
+            num_frames = 1 if source == GLIMPSES else SEQUENCE_FRAMES
+            chosen = [self._read(self._glimpses, Glimpse, sample) for sample in samples]
+            return _batch([examples.of_glimpse(glimpse, random, height, num_frames) for glimpse, random in chosen])
         if source == PORTRAITS:
             numbers = [_PORTRAITS_PER_SAMPLE * sample + index for sample in samples for index in range(_PORTRAITS_PER_SAMPLE)]
             return _batch([examples.of_portrait(*self._read(self._portraits, Portrait, number)) for number in numbers])
@@ -71,7 +81,8 @@ class TruthSource:
 
 
 def _batch(chosen: list[Example]) -> Batch:
-    """Stack examples. Only the label maps of glimpses have a time axis; the others get blank ones, and all get a blank target."""
+    """Stack examples, and add a blank target. Only glimpses have a time axis and label maps; the others get blank maps."""
     tensors = {name: torch.from_numpy(np.stack([example[name] for example in chosen])) for name in chosen[0]}
+    timeless = () if "labels" in tensors else tuple(tensors)
     labels = tensors.pop("labels", torch.zeros(len(chosen), 1, 1, 1, dtype=torch.int64))
-    return Batch(Condition(whole_video=tensors.keys(), labels=labels, **tensors), torch.zeros(*labels.shape[:2], 3, 1, 1))
+    return Batch(Condition(whole_video=timeless, labels=labels, **tensors), torch.zeros(*labels.shape[:2], 3, 1, 1))

@@ -25,6 +25,11 @@ _OWN_COLOR = 0.5
 """How far a wall keeps its own mean color; the rest is that of its class."""
 _PAINT_GAIN = 1.8
 _HOOD_LEVEL = 34
+_GRAIN_M, _STAIN_CONTRAST = 0.03, 0.6
+"""All that is larger than the asphalt's grain keeps this share of its contrast, since a short piece of it repeats."""
+_DISTANCE = ((0.042, 0.25, (0.35, 0.42, 0.48)), (0.024, 0.5, (0.22, 0.28, 0.24)))
+"""Hills and, before them, woods: the radians that they rise on average, how much of them shows through the haze, and their color
+relative to the sky's."""
 
 
 def swatches(library: Library) -> dict[str, np.ndarray]:
@@ -44,7 +49,7 @@ def swatches(library: Library) -> dict[str, np.ndarray]:
     road = ground(_asphalt(), "road")
     pictures = {
         **{f"house-{number}": _with_standard_roof(house) for number, house in enumerate(houses)},
-        "sky": _sky(library),
+        "sky": _with_distance(_resized(_sky(library), _swatch("sky").width)),
         "foliage": wall(seamless(shaded_leaves(town.pixels("foliage-0"))), "tree"),
         "fence": wall(_first_half(town.pixels("fence-0")), "fence"),
         "wall": wall(_first_half(town.pixels("wall-0")), "wall"),
@@ -67,9 +72,12 @@ def _with_standard_roof(house: np.ndarray) -> np.ndarray:
 
 def _asphalt() -> np.ndarray:
     """Cut a piece from the asphalt that repeats both ways; uint8 [along,across]."""
-    (swatch,) = (swatch for swatch in catalog.SWATCHES if swatch.name == "road")
-    along_px, across_px = (round(side_m * town.GROUND_TEXELS_PER_M * 8 / 7) for side_m in swatch.size_m)  # an eighth overlaps
-    piece = town.with_stains(town.pixels("asphalt-0"))[:along_px, :across_px]
+    along_px, across_px = (
+        round(side_m * town.GROUND_TEXELS_PER_M * 8 / 7) for side_m in _swatch("road").size_m
+    )  # an eighth overlaps
+    piece = town.with_stains(town.pixels("asphalt-0"))[:along_px, :across_px].astype(np.float32)
+    stains = cv2.GaussianBlur(piece, (0, 0), _GRAIN_M * town.GROUND_TEXELS_PER_M) - piece.mean()
+    piece = cv2.convertScaleAbs(piece - (1 - _STAIN_CONTRAST) * stains)
     return seamless(np.ascontiguousarray(seamless(piece).T)).T
 
 
@@ -81,6 +89,23 @@ def _sky(library: Library) -> np.ndarray:
     image = np.zeros((128, 256, 3), np.uint8)
     backdrop.draw(image, np.ones(image.shape[:2], bool), View.at_origin(level))
     return seamless(image)
+
+
+def _with_distance(sky: np.ndarray) -> np.ndarray:
+    """Add hazy hills and woods above the horizon, which show in the gaps between houses."""
+    height, width, _ = sky.shape
+    random, picture = np.random.default_rng(0), sky.astype(np.float32)
+    elevations = _swatch("sky").size_m[1] * np.arange(height)[::-1, None] / height
+    for number, (rise, clarity, color) in enumerate(_DISTANCE):
+        waves = np.arange(1, width // 2 + 1) ** (0.5 * number - 1.4)  # woods are more jagged than hills
+        skyline = np.fft.irfft(np.append(0, waves * np.exp(2j * np.pi * random.random(len(waves)))))
+        cover = (height * (rise * (1 + 0.2 * skyline / skyline.std()) - elevations)).clip(0, 1)
+        picture += (clarity * cover)[..., None] * (sky * np.array(color) - picture)
+    return picture
+
+
+def _swatch(name: str) -> catalog.Swatch:
+    return next(swatch for swatch in catalog.SWATCHES if swatch.name == name)
 
 
 def _first_half(pixels: np.ndarray) -> np.ndarray:

@@ -2,15 +2,17 @@
 
 Read `network` first. It calls the other files in this order:
 
-    geometry     predicts depth, the horizon, the lanes and the boxes of objects from the label map
+    perception   reads a label map, with the help of the next five files
+    geometry     predicts depth, the horizon, the lanes and the boxes of objects
     camera       finds the camera's motion between two label maps
     walls        carries the places on houses, trees and fences along that motion
-    ground       does the same for the road, and paints its lane markings
-    background   looks these places up in `textures`
-    tracks       follows objects from frame to frame, each with its own style
-    foreground   finds the places on objects, and looks them up
+    ground       does the same for the road, and paints its markings and curbs
+    tracks       follows objects from frame to frame
+    cast         decides which of them last, and are drawn
+    background   looks the places up in `textures`, with the smooth `outlines` of the road and of trees
+    foreground   finds the `places` on objects, which `layers` draws
     decoder      adds shading and soft edges, and predicts the occlusion mask
 
-`catalog` lists what has a texture, `losses` compares the predictions with the renderer's truth, and `model` joins all of it to the
-recurrence and the discriminators. `fast` repeats three steps as compiled loops, and can be skipped.
+`catalog` lists what has a texture, and `losses` compares the predictions with the renderer's truth. `model` joins all of it to the
+recurrence and the discriminators, and `steps` to the pipeline that reads ahead. `fast` repeats some steps as compiled loops.
 """

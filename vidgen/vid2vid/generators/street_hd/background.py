@@ -9,12 +9,13 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from vidgen.vid2vid.generators.street_hd import grids, ground, walls
+from vidgen.vid2vid.generators.street_hd import grids, ground, outlines, walls
 from vidgen.vid2vid.generators.street_hd.camera import Camera
 from vidgen.vid2vid.generators.street_hd.catalog import (
     CAMERA_HEIGHT_M,
     FLOOR_M,
     FOCAL_LENGTH,
+    GROUND,
     HOUSE_M,
     NUM_CLASSES,
     NUM_HOUSES,
@@ -26,7 +27,6 @@ from vidgen.vid2vid.generators.street_hd.ground import Road, Rows
 from vidgen.vid2vid.generators.street_hd.textures import Places, Textures
 from vidgen.vid2vid.generators.street_hd.walls import Lots
 
-GROUND = (Surface.ROAD, Surface.PAVEMENT, Surface.TERRAIN, Surface.PAINT)
 _TEXTURES = tuple(NUM_HOUSES + max(0, surface - 1) for surface in Surface)
 """The number of each surface's texture. Each house has its own."""
 SIZES_M = tuple(
@@ -41,6 +41,10 @@ REPEATED_FLOOR = 1 - ROOF - FLOOR
 _FLOOR_CHANGE = 0.2
 """A house whose height changes gains a floor within this share of a floor's height."""
 PAINT_BRIGHTNESS = 0.9
+GAP_OPENNESS, GAP_CONTRAST = 0.3, 0.3
+"""Leaves of average brightness give way where so much around them is open. Those twice as bright last for so much longer."""
+MIN_OPENNESS, MAX_OPENNESS = 0.02, 0.4
+"""Deep in a crown there are no gaps, and leaves that are labeled one by one do not all give way."""
 _FRINGE, _FRINGE_WAVES = 0.045, (0.083, 0.031, 0.0127, 0.0053)
 """The edge of a tree is a sum of waves of these lengths in frame widths, like boughs, twigs and leaves."""
 
@@ -67,6 +71,7 @@ class Layout(NamedTuple):
         eaves: [N,1,W], where the roof of each column's house begins, in heights of its texture.
         above_horizon: [N,H,1], in frame widths.
         fringe_px: [N,H,1], whole pixels by which a tree reaches over its neighbor in each row.
+        edge_m, openness: [N,H,W], see `outlines.road_edge` and `outlines.openness`.
     """
 
     columns: Columns
@@ -75,6 +80,8 @@ class Layout(NamedTuple):
     fringe_px: Tensor
     rows: Rows
     road: Road
+    edge_m: Tensor
+    openness: Tensor
 
 
 class Scenery(NamedTuple):
@@ -116,12 +123,13 @@ def surfaces_of(classes: Tensor, is_confirmed: Tensor, likeliest: Tensor) -> Ten
     """
     (count, rows, columns, _), size = is_confirmed.shape, (classes.shape[1], classes.shape[2])
     cells = grids.nearest(torch.arange(rows * columns, device=classes.device).view(rows, columns), size)
+    classes = classes.clamp(max=NUM_CLASSES - 1)
     is_kept = is_confirmed.flatten(1).gather(1, (NUM_CLASSES * cells + classes).view(count, -1)) > 0
     return torch.where(is_kept.view_as(classes), classes, grids.nearest(likeliest, size))
 
 
-def layout_of(scenery: Scenery, height: int) -> Layout:
-    """Prepare a background for frames of so many rows."""
+def layout_of(scenery: Scenery, shares: Tensor, height: int) -> Layout:
+    """Prepare a background for frames of so many rows, given the shares of its surfaces at half the working size."""
     lots = Lots(*(values[:, list(_LAYERS)] for values in scenery.lots))
     width, device = lots.number.shape[2], lots.number.device
     x, y = grids.middles(width, device), grids.middles(height, device)[:, None] * (height / width)
@@ -143,18 +151,42 @@ def layout_of(scenery: Scenery, height: int) -> Layout:
     above_horizon = scenery.camera.horizon - y
     fringe_px = sum(_FRINGE * wave**0.7 * width * torch.sin(math.tau * above_horizon / wave) for wave in _FRINGE_WAVES)
     rows = ground.rows_of(y, width, scenery.road, scenery.camera)
-    return Layout(columns, eaves, above_horizon, torch.as_tensor(fringe_px).round(), rows, scenery.road)
+    smooth = torch.cat([outlines.road_edge(shares, scenery.camera.horizon, height / width), outlines.openness(shares)], dim=1)
+    edge_m, openness = grids.resized(smooth, (height, width)).unbind(1)
+    return Layout(columns, eaves, above_horizon, torch.as_tensor(fringe_px).round(), rows, scenery.road, edge_m, openness)
 
 
-def draw(textures: Textures, surfaces: Tensor, layout: Layout) -> Tensor:
-    """Return the colors [N,3,H,W] of some surfaces [N,H,W]. Markings brighten the road, so that its grain shows through."""
-    places, markings = places_of(surfaces, layout)
-    colors = textures(Places(*(maps.flatten(0, 1) for maps in places))).unflatten(1, surfaces.shape[:2]).transpose(0, 1)
-    return torch.addcmul(colors, colors + 1, markings[:, None], value=PAINT_BRIGHTNESS)
+def draw(textures: Textures, surfaces: Tensor, layout: Layout) -> tuple[Tensor, Tensor]:
+    """Return the colors [N,3,H,W] of some surfaces [N,H,W], and those surfaces with their curbs and the gaps between leaves."""
+
+    def colors_of(surfaces: Tensor) -> Tensor:
+        places = Places(*(maps.flatten(0, 1) for maps in places_of(surfaces, layout)))
+        return textures(places).unflatten(1, surfaces.shape[:2]).transpose(0, 1)
+
+    # At the rim of a crown, the shadows between the leaves become gaps. So the outline travels with the texture.
+    with torch.no_grad():
+        brightness = (colors_of(surfaces)[:, 1] + 1) / leaf_level(textures)
+    openness = layout.openness.abs()
+    is_open = (openness > MIN_OPENNESS) & (openness.clamp(max=MAX_OPENNESS) > GAP_OPENNESS + GAP_CONTRAST * (brightness - 1))
+    behind = torch.where(layout.openness > 0, Surface.SKY, Surface.HOUSE)
+    surfaces = torch.where(is_open & (surfaces == Surface.FOLIAGE), behind, surfaces)
+
+    # Curbs and markings change the light, so that the grain of the road shows through.
+    on_ground = layout.rows.at(grids.middles(surfaces.shape[2], surfaces.device))
+    is_ground, (of_curbs, is_stone) = is_one_of(surfaces, GROUND), ground.curbs(on_ground, layout.edge_m)
+    surfaces = torch.where(is_ground & is_stone, Surface.ROAD, surfaces)
+    markings = ground.markings(on_ground, layout.road, layout.edge_m) * (surfaces == Surface.ROAD)
+    gain = torch.where(is_ground, of_curbs, 1) + PAINT_BRIGHTNESS * markings
+    return (colors_of(surfaces) + 1) * gain[:, None] - 1, surfaces
 
 
-def places_of(surfaces: Tensor, layout: Layout) -> tuple[Places, Tensor]:
-    """Return the place that each pixel of some surfaces [N,H,W] shows, and the share [N,H,W] of it that markings cover."""
+def leaf_level(textures: Textures) -> Tensor:
+    """Return the mean green of the foliage, from 0 to 2."""
+    return 1 + textures.mean_colors()[1, _TEXTURES[Surface.FOLIAGE]]
+
+
+def places_of(surfaces: Tensor, layout: Layout) -> Places:
+    """Return the place that each pixel of some surfaces [N,H,W] shows."""
     width = surfaces.shape[2]
 
     # Leaves take the plane of a column a little aside, so that two trees do not meet in a straight line.
@@ -180,8 +212,7 @@ def places_of(surfaces: Tensor, layout: Layout) -> tuple[Places, Tensor]:
         on_ground.step_across_m / width_m,
     )
     is_ground = is_one_of(surfaces, GROUND)
-    places = Places(column.texture.long(), *(torch.where(is_ground, *both) for both in zip(flat, upright, strict=True)))
-    return places, ground.markings(on_ground, layout.road) * (surfaces == Surface.ROAD)
+    return Places(column.texture.long(), *(torch.where(is_ground, *both) for both in zip(flat, upright, strict=True)))
 
 
 def disparity_of(surfaces: Tensor, scenery: Scenery, of_poles: Tensor, frame_height: float) -> Tensor:

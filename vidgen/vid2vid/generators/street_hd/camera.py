@@ -13,6 +13,7 @@ Source: learned weights in a least-squares layer: Tang and Tan, "BA-Net: Dense B
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import NamedTuple
 
 import torch
@@ -41,7 +42,7 @@ _STRIDES = (4, 4, 2, 2, 1, 1)
 _DAMPING = (2e-3, 1.0, 10.0)
 """The precision with which speed, yaw and pitch are held where the maps have no outlines."""
 _MAX_SPEED = 3.0
-_MIN_GROWTH = 0.5
+MIN_GROWTH = 0.5
 """These two keep the flow finite for unrelated maps, such as those on both sides of a cut."""
 
 
@@ -77,7 +78,7 @@ class Camera(NamedTuple):
 
     def basis(self, x: Tensor, y: Tensor, disparity: Tensor) -> Tensor:
         """Return the flows of a unit of speed, of yaw and of pitch near the present speed; [N,3,2,h,w]."""
-        nearing = disparity / (1 + self.speed.detach() * disparity).clamp(min=_MIN_GROWTH)
+        nearing = disparity / (1 + self.speed.detach() * disparity).clamp(min=MIN_GROWTH)
         zero = torch.zeros_like(nearing)
         by_speed = nearing * (self.aside - x), nearing * (self.horizon - y)
         by_yaw = zero + 1 + (x / FOCAL_LENGTH) ** 2, x * (y - self.horizon) / FOCAL_LENGTH**2
@@ -100,26 +101,38 @@ class Fit(NamedTuple):
 
 def outlines(shares: Tensor) -> Tensor:
     """Reduce `grids.class_shares` of cells to the few channels by which maps are aligned; [N,NUM_OUTLINE_CHANNELS,h,w]."""
-    members = shares.new_tensor([[float(label in channel) for channel in _OUTLINES] for label in range(NUM_CLASSES)])
-    return (shares.permute(0, 2, 3, 1) @ members).permute(0, 3, 1, 2).contiguous()
+    return (shares.permute(0, 2, 3, 1) @ _members(shares.device)).permute(0, 3, 1, 2).contiguous()
+
+
+@grids.constant
+def _members(device: torch.device) -> Tensor:
+    return torch.tensor([[float(label in channel) for channel in _OUTLINES] for label in range(NUM_CLASSES)], device=device)
 
 
 def fit_motion(
-    before: Tensor, now: Tensor, disparity: Tensor, trust: Tensor, expected: Camera, precision: Tensor, frame_height: float
+    before: Tensor,
+    now: Tensor,
+    disparity: Tensor,
+    trust: Tensor,
+    expected: Camera,
+    precision: Tensor,
+    frame_height: float,
+    linearized: Callable[[Tensor, Camera, float], tuple[Tensor, Tensor, Tensor]] | None = None,
 ) -> Fit:
     """Find the motion that aligns the `outlines` of two frames.
 
     Args:
         disparity, trust: of the second frame, [N,1,h,w].
         expected: its vanishing point, and the motion to start from. The result stays near that speed with some `precision` [N].
+        linearized: takes the place of `normal_equations`.
     """
     camera, start = expected, torch.cat(expected[2:], dim=1)
     prior = torch.diag_embed(now.new_tensor(_DAMPING) + precision[:, None] * now.new_tensor([1.0, 0.0, 0.0]))
-    maps = torch.cat([before, now, disparity, trust], dim=1)
+    maps = torch.cat([before, now, disparity, trust], dim=1).contiguous()
     levels = {stride: F.avg_pool2d(maps, stride) if stride > 1 else maps for stride in set(_STRIDES)}
     for number, stride in enumerate(_STRIDES, start=1):
         level = levels[stride] if number == len(_STRIDES) else levels[stride].detach()
-        matrix, right_side, mismatch = _normal_equations(level, camera, frame_height)
+        matrix, right_side, mismatch = (linearized or normal_equations)(level, camera, frame_height)
         present = torch.cat(camera[2:], dim=1).detach()
         motion = _solve(stride**2 * matrix + prior, stride**2 * (matrix @ present + right_side) + prior @ start)
         motion = motion.clamp(-_MAX_SPEED, _MAX_SPEED)
@@ -130,7 +143,7 @@ def fit_motion(
     return Fit(motion, matrix[:, 0, 0] - matrix[:, 0, 1] ** 2 / matrix[:, 1, 1] - _DAMPING[0], mismatch)
 
 
-def _normal_equations(level: Tensor, camera: Camera, frame_height: float) -> tuple[Tensor, Tensor, Tensor]:
+def normal_equations(level: Tensor, camera: Camera, frame_height: float) -> tuple[Tensor, Tensor, Tensor]:
     """Linearize the difference of two maps around a camera; returns the matrix [N,3,3], its right side [N,3,1] and the mismatch."""
     before, now, disparity, trust = level.split([NUM_OUTLINE_CHANNELS, NUM_OUTLINE_CHANNELS, 1, 1], dim=1)
     height, width = now.shape[-2:]

@@ -11,10 +11,13 @@ is finite even while the object passes the camera, and its shape does not change
 from __future__ import annotations
 
 import itertools
+import math
 from enum import IntEnum
 from typing import NamedTuple
 
 FOCAL_LENGTH = 0.95
+FRAME_ANGLE = math.atan(0.5 / FOCAL_LENGTH)
+"""The radians from the middle of the frame to its sides."""
 CAMERA_HEIGHT_M = 1.4
 MIN_DISPARITY = 0.005
 """That of the sky, and of all that is more than 270 m away."""
@@ -41,6 +44,10 @@ class Surface(IntEnum):
     PAINT = 10
 
 
+UPRIGHT = (Surface.HOUSE, Surface.FOLIAGE, Surface.FENCE, Surface.WALL)
+GROUND = (Surface.ROAD, Surface.PAVEMENT, Surface.TERRAIN, Surface.PAINT)
+
+
 class Group(IntEnum):
     """The classes of objects. Their numbers continue those of `Surface`."""
 
@@ -55,6 +62,8 @@ class Group(IntEnum):
 
 
 NUM_CLASSES = len(Surface) + len(Group)
+RIDER = NUM_CLASSES
+"""The label of a rider, which in some tables includes the bicycle. It is read as `Group.PERSON`, with a hint."""
 _CLASSES: dict[str, int] = {
     "sky": Surface.SKY,
     "building": Surface.HOUSE,
@@ -72,6 +81,7 @@ _CLASSES: dict[str, int] = {
     "bus": Group.BUS,
     "train": Group.BUS,
     "person": Group.PERSON,
+    "rider": RIDER,
     "bicycle": Group.CYCLE,
     "motorcycle": Group.CYCLE,
     "sign": Group.SIGN,
@@ -80,7 +90,7 @@ _CLASSES: dict[str, int] = {
 
 
 def class_of(lineage: tuple[str, ...]) -> int:
-    """Return the `Surface` or the `Group` of a label, given its name and the names of its ever more general classes."""
+    """Return the `Surface` or the `Group` of a label, or `RIDER`, given its name and those of its ever more general classes."""
     return next((_CLASSES[name] for name in lineage if name in _CLASSES), Group.UNKNOWN)
 
 
@@ -133,6 +143,7 @@ class Kind(NamedTuple):
     Attributes:
         width: of the texture of each style, in texels.
         is_round: whether that texture is wrapped around the object, with its rear in the middle. Otherwise it shows one side.
+        is_thin: whether it has tubes and tires that are narrower than a cell of its crop.
     """
 
     name: str
@@ -140,6 +151,7 @@ class Kind(NamedTuple):
     num_styles: int
     width: int
     is_round: bool = False
+    is_thin: bool = False
 
 
 CHART_HEIGHT = 160
@@ -149,9 +161,9 @@ KINDS = (
     Kind("truck", Family.VEHICLE, 1, 512, is_round=True),
     Kind("bus", Family.VEHICLE, 1, 896, is_round=True),
     Kind("pedestrian", Family.FIGURE, 8, 128, is_round=True),
-    Kind("cyclist", Family.FIGURE, 2, 192),
+    Kind("cyclist", Family.FIGURE, 2, 192, is_thin=True),
     Kind("motorcyclist", Family.FIGURE, 1, 192),
-    Kind("bicycle", Family.FIGURE, 1, 256),
+    Kind("bicycle", Family.FIGURE, 1, 256, is_thin=True),
     Kind("motorcycle", Family.FIGURE, 1, 256),
     Kind("round sign", Family.PLATE, 6, 96),
     Kind("warning sign", Family.PLATE, 1, 96),
@@ -187,5 +199,8 @@ PAINTS = {
 USUAL_PAINTS = ("silver", "black", "white", "navy", "silver", "gray", "red", "white", "black", "blue", "gray")
 """Vehicles get one of these, which are about as common as on real streets."""
 
-TRUTH_SOURCES = GLIMPSES, PORTRAITS, SWATCH_VIEWS = "glimpses", "portraits", "swatches"
+SEQUENCE_FRAMES = 8
+"""The geometry network learns from sequences of this length."""
+GLIMPSES, SEQUENCES, MISTAKES, PORTRAITS, SWATCH_VIEWS = "glimpses", "sequences", "mistakes", "portraits", "swatches"
+TRUTH_SOURCES = GLIMPSES, SEQUENCES, MISTAKES, PORTRAITS, SWATCH_VIEWS
 """The names by which a stage of training asks for each kind of the renderer's truth."""

@@ -11,8 +11,11 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from vidgen.networks import planes
 from vidgen.networks.fast_convolution import convolved
 from vidgen.networks.layers import beside
+from vidgen.networks.optional import OptionalConv2d
+from vidgen.networks.warps import warp_bicubic
 from vidgen.vid2vid.generators.street_hd import grids
 from vidgen.vid2vid.generators.street_hd.catalog import Surface
 from vidgen.vid2vid.generators.street_hd.geometry import SLOPE
@@ -25,6 +28,11 @@ _GAIN_RANGE = 0.7
 """The logarithm of the strongest shading."""
 _DISPARITY_GAIN, _DIFFERENCE_GAIN, _SPEED_GAIN = 6.0, 4.0, 100.0
 """These bring the inputs near 1."""
+_SLIGHT_DIFFERENCE_GAIN = 30.0
+_USUAL_TRUST_LOGIT, _TRUST_GAIN = -4.0, 4.0
+NUM_MASK_HINTS = 3
+GAINS = (0.4, 2.1)
+"""The range of the factor on the light."""
 _HEAD_DEVIATION = 0.01
 
 
@@ -33,7 +41,7 @@ class Shading(NamedTuple):
 
     Attributes:
         gains: [N,1+len(OWN_GAINS),h,w], the factor on the light. The shared one comes first.
-        softness: [N,1,h,w] in 0..1, how far the image is blurred there.
+        softness: [N,1,h,w] in 0..1, how far the outlines between surfaces are blurred there.
         features: [N,C,h,w], for the occlusion mask.
     """
 
@@ -43,7 +51,7 @@ class Shading(NamedTuple):
 
 
 class Shader(nn.Module):
-    """Predicts curbs, the roundness of poles, the shade beside walls and under trees, and the blur of a lens along outlines."""
+    """Predicts the sheen of the road, the shade beside walls and under trees, and the blur of a lens along outlines."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -71,25 +79,53 @@ class Shader(nn.Module):
 
 
 class MaskNetwork(nn.Module):
-    """Predicts where the warped past shows something else than the new background."""
+    """Predicts where the warped past shows something else than the new picture, and which of the two is right."""
 
     def __init__(self) -> None:
         super().__init__()
         self.features = nn.Conv2d(_WIDTH, _MASK_WIDTH, 1)
         self.evidence = nn.Conv2d(3, _MASK_WIDTH, 3, padding=1)
         self.head = nn.Conv2d(_MASK_WIDTH, 1, 3, padding=1)
+        self.hints = OptionalConv2d(NUM_MASK_HINTS + 1, _MASK_WIDTH, 3)
+        self.trust = OptionalConv2d(_MASK_WIDTH, 1, 3)
 
-    def forward(self, features: Tensor, difference: Tensor, flow: Tensor, is_inside: Tensor) -> Tensor:
-        """Return the logits of the mask [N,1,h,w].
+    def forward(
+        self, features: Tensor, hints: Tensor, difference: Tensor, flow: Tensor, is_inside: Tensor
+    ) -> tuple[Tensor, Tensor]:
+        """Return the logits of the mask, and the trust of `past_of`; [N,1,h,w] each.
 
         Args:
             features: of `Shading`.
+            hints: [N,NUM_MASK_HINTS,h,w], the opacity of the objects, and `Sight.doubts`.
             difference: [N,1,h,w], between the drawn and the warped image.
             flow, is_inside: [N,2,h,w] in frame widths, and whether it ends inside the frame, [N,1,h,w].
         """
         speed = torch.tanh(_SPEED_GAIN * flow.abs().sum(1, keepdim=True))
-        evidence = beside(torch.tanh(_DIFFERENCE_GAIN * difference), speed, is_inside)
-        return self.head(convolved(self.evidence, evidence, plus=self.features(features), slope=SLOPE)).float()
+        strong, slight = (torch.tanh(gain * difference) for gain in (_DIFFERENCE_GAIN, _SLIGHT_DIFFERENCE_GAIN))
+        evidence = torch.cat([strong, speed, is_inside, hints, slight], dim=1).contiguous(memory_format=torch.channels_last)
+
+        # Layers with so few channels take as long as two of them joined into one.
+        weights = torch.cat([self.evidence.weight, self.hints.weight], dim=1)
+        hidden = F.conv2d(evidence, weights, self.evidence.bias + self.hints.bias, padding=1)  # type: ignore[operator]
+        hidden = F.leaky_relu(hidden + self.features(features), SLOPE)
+        weights, biases = (torch.cat([getattr(self.head, name), getattr(self.trust, name)]) for name in ("weight", "bias"))
+        logits, trust = F.conv2d(hidden, weights, biases, padding=1).float().contiguous().split(1, dim=1)
+        return logits, torch.sigmoid(_TRUST_GAIN * trust + _USUAL_TRUST_LOGIT)
+
+
+def past_of(image: Tensor, previous: Tensor, flow: Tensor, trust: Tensor) -> Tensor:
+    """Move the previous frame along the flow, and keep it within the colors of the new image nearby.
+
+    That rules out ghosts, but it also lets every error of the labels through. Where `trust` [N,1,h,w] is 1, the past is kept.
+    """
+    warped = warp_bicubic(previous, flow)
+    return planes.blend(warped, planes.clamp_to_neighbors(warped, image.detach()), grids.resized(trust, image.shape[2:]))
+
+
+def with_round_poles(shading: Shading, light: Tensor) -> Shading:
+    """Multiply the gain of the poles, which is the last one, by `outlines.pole_light`."""
+    others, of_poles = shading.gains.tensor_split([-1], dim=1)
+    return shading._replace(gains=torch.cat([others, of_poles * light], dim=1))
 
 
 def shaded(colors: Tensor, surfaces: Tensor, shading: Shading) -> Tensor:
@@ -98,8 +134,17 @@ def shaded(colors: Tensor, surfaces: Tensor, shading: Shading) -> Tensor:
     padded = F.pad(colors, (1, 1, 1, 1), mode="replicate")
     rows = padded[..., :-2, :] + padded[..., 1:-1, :] + padded[..., 2:, :]
     blurred = (rows[..., :-2] + rows[..., 1:-1] + rows[..., 2:]) / 9
-    softened = torch.lerp(colors, blurred, grids.resized(shading.softness, size))
+    softened = torch.lerp(colors, blurred, grids.resized(shading.softness, size) * _is_outline(surfaces))
     gain, *own_gains = grids.resized(shading.gains, size).split(1, dim=1)
     for surface, own in zip(OWN_GAINS, own_gains, strict=True):
         gain = torch.where(surfaces[:, None] == surface, own, gain)
+    gain = gain.clamp(*GAINS)
     return torch.addcmul(gain - 1, softened, gain).clamp(-1, 1)
+
+
+def _is_outline(surfaces: Tensor) -> Tensor:
+    """Tell which pixels have another surface beside, above or below them; bool [N,1,H,W]."""
+    padded = F.pad(surfaces[:, None].float(), (1, 1, 1, 1), mode="replicate")
+    middle = padded[..., 1:-1, 1:-1]
+    beside = (padded[..., 1:-1, :-2] != middle) | (padded[..., 1:-1, 2:] != middle)
+    return beside | (padded[..., :-2, 1:-1] != middle) | (padded[..., 2:, 1:-1] != middle)

@@ -1,9 +1,11 @@
 """The network that reads a label map: it predicts depth, the horizon, the lanes, what lies behind objects, and the objects' boxes.
 
 It is a U-Net on cells of four working pixels. Every cell of an object votes for the object's whole box, including what is hidden or
-lies outside the frame. All results are supervised by the renderer's truth.
+lies outside the frame. The network also reads its own last prediction, moved along the flow, so that an object outlasts a few
+frames of wrong labels. All results are supervised by the renderer's truth.
 
-Source: votes for boxes: Tian et al., "FCOS", ICCV 2019; peaks as objects: Zhou et al., "Objects as Points", 2019.
+Source: the last prediction as an input: Zhou et al., "Tracking Objects as Points", ECCV 2020; votes for boxes: Tian et al., "FCOS",
+ICCV 2019; their uncertainty: Kendall and Gal, "What Uncertainties Do We Need in Bayesian Deep Learning?", NeurIPS 2017.
 """
 
 from __future__ import annotations
@@ -15,11 +17,13 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from flow.warp import in_frame
 from vidgen.networks.fast_convolution import convolved
 from vidgen.networks.layers import beside
+from vidgen.networks.optional import OptionalConv2d
 from vidgen.vid2vid.generators.street_hd import grids
-from vidgen.vid2vid.generators.street_hd.camera import NUM_OUTLINE_CHANNELS
-from vidgen.vid2vid.generators.street_hd.catalog import KINDS, LANE_M, LINES, NUM_CLASSES, Surface
+from vidgen.vid2vid.generators.street_hd.camera import NUM_OUTLINE_CHANNELS, Camera
+from vidgen.vid2vid.generators.street_hd.catalog import CELL_PX, KINDS, LANE_M, LINES, NUM_CLASSES, RIDER, Family, Group, Surface
 
 SLOPE = 0.1
 _WIDTHS = (32, 64, 96, 128)
@@ -29,12 +33,44 @@ _CELL_RESULTS = (1, 1, 1, len(Surface), 1, 2, 2, 4, len(KINDS))
 _USUAL_LOG_DISPARITY = -3.2
 _USUAL_LOG_SIDE = -3.0
 _USUAL_SCORE_LOGIT = -3.0
+_USUAL_LOG_ERROR = -2.3
 _VANISHING_UNIT = 0.05
 _LANE_UNITS = (1.0, 0.2, 0.003)
 """These keep the network's raw results near 1."""
 _POSITION_GAIN = 4.0
 _LABEL_LOGIT = 5.0
 """A label is believed by this much, so the network only has to learn where it is wrong or hidden."""
+NUM_RECALLED = 1 + len(Surface) + 1 + len(Family) + 1 + 4 + 4 + 1
+"""The channels of `Geometry.summary`."""
+_MAX_RECALLED = 3.0
+"""What the network reads of its own results is bounded, so that no error can grow from frame to frame."""
+
+
+class Labels(NamedTuple):
+    """N label maps as the network reads them.
+
+    Attributes:
+        shares: see `grids.class_shares`, [N,NUM_CLASSES,2h,2w].
+        cells: the same in whole cells, [N,NUM_CLASSES,h,w].
+        seams, riders: see `grids.seams_between`, and the share of riders; [N,1,h,w].
+    """
+
+    shares: Tensor
+    cells: Tensor
+    seams: Tensor
+    riders: Tensor
+
+    @classmethod
+    def of(cls, classes: Tensor, instances: Tensor | None = None) -> Labels:
+        """Reduce maps of the catalog's classes at the working size, int64 [N,H,W], and perhaps maps of instances at any size."""
+        is_rider = classes == RIDER
+        shares = grids.class_shares(torch.where(is_rider, Group.PERSON, classes), CELL_PX // 2)
+        riders = F.avg_pool2d(is_rider[:, None].float(), CELL_PX)
+        if instances is None:
+            seams = torch.zeros_like(riders)
+        else:
+            seams = grids.seams_between(grids.nearest(instances, classes.shape[1:]), classes >= len(Surface))
+        return cls(shares, F.avg_pool2d(shares, 2), seams, riders)
 
 
 class Geometry(NamedTuple):
@@ -51,6 +87,10 @@ class Geometry(NamedTuple):
         boxes: [N,4,h,w], the middle and the log sides of the object's whole box on the cylinder.
         views: [N,4,h,w], the cosine and the sine of its view angle, and those of twice that angle.
         kind_logits: [N,len(KINDS),h,w].
+        object_logits: [N,1,h,w], whether a cell truly shows an object, whatever its label.
+        log_errors: [N,1,h,w], by how much the edges of its box are likely to be wrong, in sides of that box.
+        stride_logits: [N,1,h,w], whether a figure moves its legs.
+        summary: [N,NUM_RECALLED,h,w], what the network reads of this in the next frame. The first channel is the depth.
     """
 
     vanishing_point: Tensor
@@ -64,6 +104,10 @@ class Geometry(NamedTuple):
     boxes: Tensor
     views: Tensor
     kind_logits: Tensor
+    object_logits: Tensor
+    log_errors: Tensor
+    stride_logits: Tensor
+    summary: Tensor
 
 
 class GeometryNetwork(nn.Module):
@@ -84,19 +128,21 @@ class GeometryNetwork(nn.Module):
         self.cell_head = nn.Conv2d(_HEAD_WIDTH, sum(_CELL_RESULTS), 1)
         self.horizon_head = nn.Conv2d(_WIDTHS[1], 2, 1)
         self.frame_head = nn.Conv2d(_WIDTHS[-1], 1 + len(_LANE_UNITS) + len(LINES), 1)
+        self.recall = OptionalConv2d(NUM_RECALLED + 2, _WIDTHS[0])
+        self.second_head = OptionalConv2d(_HEAD_WIDTH, 3)
 
-    def forward(self, shares: Tensor, seams: Tensor, change: Tensor, frame_height: float) -> Geometry:
+    def forward(self, labels: Labels, change: Tensor, recalled: Tensor, frame_height: float) -> Geometry:
         """Read N label maps.
 
         Args:
-            shares: see `grids.class_shares`, [N,C,2h,2w].
-            seams: see `grids.seams_between`, [N,1,h,w].
             change: the `camera.outlines` of this frame less those of the previous one, [N,C,h,w].
+            recalled: see `recalled`.
             frame_height: in frame widths.
         """
         x, y = grids.positions(change, frame_height)
         ramps = [_POSITION_GAIN * ramp.expand_as(change[:, :1]) for ramp in (x, y)]
-        features = 2 * self.stem(shares) + self.hints(beside(change, seams, *ramps))
+        features = 2 * self.stem(labels.shares) + self.hints(beside(change, labels.seams, *ramps))
+        features = features + self.recall(beside(recalled, labels.riders))
 
         # Encode. A wall's depth shows at its foot, so each column also sees its own mean.
         levels = [_residual(self.encoders[0], F.leaky_relu(features, SLOPE))]
@@ -113,7 +159,8 @@ class GeometryNetwork(nn.Module):
         decoded = [features]
         for up, decoder in zip(self.ups, self.decoders, strict=True):
             decoded.append(_residual(decoder, levels.pop() + F.interpolate(up(decoded[-1]), scale_factor=2, mode="bilinear")))
-        of_cells = self.cell_head(convolved(self.hidden, decoded[-1], slope=SLOPE)).float()
+        hidden = convolved(self.hidden, decoded[-1], slope=SLOPE)
+        of_cells, more = self.cell_head(hidden).float(), self.second_head(hidden).float()
         horizon = _voted_row(self.horizon_head(decoded[-2]).float(), frame_height)
 
         # Give the results their units.
@@ -121,6 +168,13 @@ class GeometryNetwork(nn.Module):
         nearest, scenery, trust, surfaces, scores, offsets, sides, views, kinds = _split(of_cells, _CELL_RESULTS)
         cells = torch.stack(torch.broadcast_tensors(*grids.onto_cylinder(x, y - horizon.detach()[..., None])), dim=1)
         log_sides = _USUAL_LOG_SIDE + sides.clamp(max=4)
+        objects, errors, strides = _split(more, (1, 1, 1))
+        surface_logits = surfaces + _LABEL_LOGIT * labels.cells[:, : len(Surface)]
+        object_logits = objects + _LABEL_LOGIT * (2 * labels.cells[:, len(Surface) : Group.UNKNOWN].sum(1, keepdim=True) - 1)
+        score_logits = _USUAL_SCORE_LOGIT + scores
+        with torch.no_grad():
+            of_objects = [families_of(kinds.softmax(1), axis=1), score_logits.sigmoid(), offsets, sides, views, strides.sigmoid()]
+            summary = beside(nearest, surface_logits.softmax(1), scenery, object_logits.sigmoid() * beside(*of_objects))
         return Geometry(
             vanishing_point=torch.cat([_VANISHING_UNIT * aside, horizon], dim=1),
             lanes=lanes * lanes.new_tensor(_LANE_UNITS) - lanes.new_tensor([LANE_M / 2, 0, 0]),
@@ -128,12 +182,38 @@ class GeometryNetwork(nn.Module):
             log_nearest=_USUAL_LOG_DISPARITY + nearest.clamp(max=3),
             log_scenery=_USUAL_LOG_DISPARITY + scenery.clamp(max=3),
             trust=torch.sigmoid(trust),
-            surface_logits=surfaces + _LABEL_LOGIT * F.avg_pool2d(shares, 2)[:, : len(Surface)],
-            score_logits=_USUAL_SCORE_LOGIT + scores,
+            surface_logits=surface_logits,
+            score_logits=score_logits,
             boxes=torch.cat([cells + offsets * log_sides.detach().exp(), log_sides], dim=1),
             views=views,
             kind_logits=kinds,
+            object_logits=object_logits,
+            log_errors=_USUAL_LOG_ERROR + errors.clamp(-3, 3),
+            stride_logits=strides,
+            summary=summary.clamp(-_MAX_RECALLED, _MAX_RECALLED),
         )
+
+
+def recalled(summary: Tensor, camera: Camera, is_first: Tensor, frame_height: float) -> Tensor:
+    """Move the last `Geometry.summary` as if the camera kept its last speed and its last turn.
+
+    Returns [N,NUM_RECALLED+1,h,w]. The last channel is 1, except where all are 0: in a first frame, and in what comes into view.
+    """
+    x, y = grids.positions(summary, frame_height)
+    disparity = torch.maximum((_USUAL_LOG_DISPARITY + summary[:, 0]).exp(), y - camera.horizon)
+    flow = camera._replace(pitch=0 * camera.pitch).flow(x, y, disparity) * summary.shape[3]
+    is_known = (in_frame(flow) & ~grids.per_video(is_first, flow)).to(summary.dtype)
+    return beside(grids.warped_features(summary, flow) * is_known, is_known)
+
+
+def families_of(kinds: Tensor, axis: int = -1) -> Tensor:
+    """Sum the shares of kinds along some axis to those of their families."""
+    return (kinds.movedim(axis, -1) @ _members(kinds.device).to(kinds.dtype)).movedim(-1, axis)
+
+
+@grids.constant
+def _members(device: torch.device) -> Tensor:
+    return torch.tensor([[float(kind.family == family) for family in Family] for kind in KINDS], device=device)
 
 
 def _convolution(width: int) -> nn.Conv2d:

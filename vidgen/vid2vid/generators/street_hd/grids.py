@@ -2,17 +2,37 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import functools
+from collections.abc import Callable, Sequence
+from typing import ParamSpec
 
 import torch
 from torch import Tensor
 from torch.nn import functional as F
 
 from vidgen.networks import planes
+from vidgen.networks.layers import is_plain_inference
 from vidgen.vid2vid.generators.street_hd.catalog import CELL_PX, FOCAL_LENGTH, NUM_CLASSES, WORKING_WIDTH
 
 _ROW_MULTIPLE = 32
 """The geometry network halves its cells three times."""
+
+Arguments = ParamSpec("Arguments")
+
+
+def constant(make: Callable[Arguments, Tensor]) -> Callable[Arguments, Tensor]:
+    """Keep the tensors that a function makes, which nobody may change. A frame would otherwise make a hundred of them anew."""
+
+    @functools.lru_cache(maxsize=64)
+    def kept(*arguments: Arguments.args, **options: Arguments.kwargs) -> Tensor:
+        with torch.inference_mode(False), torch.no_grad():
+            return make(*arguments, **options)
+
+    @functools.wraps(make)
+    def either(*arguments: Arguments.args, **options: Arguments.kwargs) -> Tensor:
+        return (kept if is_plain_inference() else make)(*arguments, **options)  # type: ignore[arg-type]
+
+    return either
 
 
 def working_size(size: tuple[int, int]) -> tuple[int, int]:
@@ -27,6 +47,7 @@ def positions(like: Tensor, frame_height: float) -> tuple[Tensor, Tensor]:
     return x, frame_height * y[:, None]
 
 
+@constant
 def middles(count: int, device: torch.device) -> Tensor:
     """Return the middles of so many equal parts of the range from -0.5 to 0.5."""
     return (torch.arange(count, dtype=torch.float32, device=device) + 0.5) / count - 0.5
@@ -54,6 +75,7 @@ def nearest(ids: Tensor, size: Sequence[int]) -> Tensor:
     return ids
 
 
+@constant
 def sources(length: int, wanted: int, device: torch.device) -> Tensor:
     """Return which of `length` pixels is nearest to each of `wanted` ones that cover the same side."""
     return (2 * torch.arange(wanted, device=device) + 1) * length // (2 * wanted)
@@ -62,6 +84,14 @@ def sources(length: int, wanted: int, device: torch.device) -> Tensor:
 def _every_nth(ids: Tensor, axis: int, wanted: int) -> Tensor:
     step = ids.shape[axis] // wanted
     return ids[..., step // 2 :: step] if axis == -1 else ids[..., step // 2 :: step, :]
+
+
+def sampled_along(image: Tensor, flow: Tensor) -> Tensor:
+    """Sample an image [N,C,H,W] bilinearly where a flow [N,2,h,w] in pixels leads from the pixels that `nearest` would take."""
+    starts = (sources(length, wanted, flow.device) for length, wanted in zip(image.shape[2:], flow.shape[2:], strict=True))
+    rows, columns = (start + 0.5 for start in starts)
+    grid = torch.stack([(columns + flow[:, 0]) / image.shape[3], (rows[:, None] + flow[:, 1]) / image.shape[2]], dim=3)
+    return F.grid_sample(image.float(), 2 * grid - 1, padding_mode="border", align_corners=False)
 
 
 def resized(maps: Tensor, size: Sequence[int]) -> Tensor:
@@ -75,11 +105,32 @@ def resized(maps: Tensor, size: Sequence[int]) -> Tensor:
 def class_shares(classes: Tensor, side: int, num_classes: int = NUM_CLASSES) -> Tensor:
     """Return the share of each class in each square of `side` pixels of maps int64 [N,H,W]; [N,num_classes,H/side,W/side]."""
     count, height, width = classes.shape
-    rows, columns = (torch.arange(length, device=classes.device) // side for length in (height, width))
-    entries = (classes + num_classes * (rows[:, None] * (width // side) + columns)).flatten(1)
+    entries = (classes + _first_entries(height, width, side, num_classes, classes.device)).flatten(1)
     shares = torch.zeros(count, (height // side) * (width // side) * num_classes, device=classes.device)
     shares.scatter_add_(1, entries, shares.new_full((1, 1), side**-2).expand_as(entries))
     return shares.view(count, height // side, width // side, num_classes).permute(0, 3, 1, 2)
+
+
+@constant
+def _first_entries(height: int, width: int, side: int, num_classes: int, device: torch.device) -> Tensor:
+    rows, columns = (torch.arange(length, device=device) // side for length in (height, width))
+    return num_classes * (rows[:, None] * (width // side) + columns)
+
+
+def warped_features(features: Tensor, flow: Tensor) -> Tensor:
+    """Do as `flow.warp.warp` for many channels. They stay side by side in memory, as convolutions want them."""
+    count, channels, height, width = features.shape
+    cells, flow = features.permute(0, 2, 3, 1).reshape(-1, channels), torch.where(flow.isnan(), 0.0, flow)
+    x = (torch.arange(width, device=flow.device) + flow[:, 0]).clamp(0, width - 1)
+    y = (torch.arange(height, device=flow.device)[:, None] + flow[:, 1]).clamp(0, height - 1)
+    left, top = x.floor().clamp(max=width - 2), y.floor().clamp(max=height - 2)
+    first = (per_video(torch.arange(count, device=flow.device), x) * height + top.long()) * width + left.long()
+
+    def along_row(start: Tensor) -> Tensor:
+        return torch.lerp(cells.index_select(0, start), cells.index_select(0, start + 1), (x - left).view(-1, 1))
+
+    warped = torch.lerp(along_row(first.flatten()), along_row(first.flatten() + width), (y - top).view(-1, 1))
+    return warped.view(count, height, width, channels).permute(0, 3, 1, 2)
 
 
 def seams_between(instances: Tensor, is_object: Tensor) -> Tensor:

@@ -13,11 +13,10 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from vidgen.vid2vid.generators.street_hd import grids
-from vidgen.vid2vid.generators.street_hd.background import GROUND, is_one_of
-from vidgen.vid2vid.generators.street_hd.catalog import CROP, CROP_SIZE, FOCAL_LENGTH, Surface
-from vidgen.vid2vid.generators.street_hd.places import Crops, Objects, shaded
+from vidgen.vid2vid.generators.street_hd.background import is_one_of
+from vidgen.vid2vid.generators.street_hd.catalog import CROP, CROP_SIZE, FOCAL_LENGTH, GROUND, Surface
+from vidgen.vid2vid.generators.street_hd.places import Crops, Objects, is_solid, shaded
 from vidgen.vid2vid.generators.street_hd.textures import Places, Textures
-from vidgen.vid2vid.recurrence import Layer
 
 BLOCK_PX = 8
 NUM_LAYERS = 3
@@ -28,7 +27,14 @@ SHADOW_FADE = 14.0
 """A shadow fades out within the reciprocal of this share of its crop."""
 BOTTOM = 0.999
 """Textures repeat, so a place below this would show the roof."""
-MIN_OPACITY = 1e-4
+
+
+class Covered(NamedTuple):
+    """N frames with their objects: the image [N,3,H,W], its flow [N,2,H,W], and the opacity [N,1,H,W] of objects and shadows."""
+
+    image: Tensor
+    flow: Tensor
+    opacity: Tensor
 
 
 class Sheet(NamedTuple):
@@ -38,6 +44,7 @@ class Sheet(NamedTuple):
         maps: [1,C,M*h,w], one crop below the other: the fields of `Crops`, and the texture that a pixel covers across and down.
         cell_px: [M], about how many pixels a cell of the crop spans.
         horizon: [N,1,1].
+        motions: [M,4]. An object's flow at a position is (a + b * x, c + d * y), in frame widths.
     """
 
     objects: Objects
@@ -45,6 +52,7 @@ class Sheet(NamedTuple):
     maps: Tensor
     cell_px: Tensor
     horizon: Tensor
+    motions: Tensor
 
     @property
     def inside_px(self) -> Tensor:
@@ -59,12 +67,12 @@ class Sheet(NamedTuple):
         return grids.onto_cylinder(x, y - self.horizon)
 
 
-def draw(textures: Textures, sheet: Sheet, surfaces: Tensor, *, shows_places: bool = False) -> Layer:
-    """Draw the objects of N frames. Their shadows are black, and partly opaque.
+def draw(textures: Textures | None, sheet: Sheet, surfaces: Tensor, image: Tensor, flow: Tensor) -> Covered:
+    """Draw the objects of N frames over a background with its flow. Their shadows are black, and partly opaque.
 
     Args:
-        surfaces: int64 [N,H,W], of the background. Its poles hide objects, and only its ground takes shadows.
-        shows_places: draw the places as a checkerboard instead of the textures.
+        textures: None draws the places as a checkerboard.
+        surfaces: int64 [N,H,W], of the background. Its poles hide all objects but plates, and only its ground takes shadows.
     """
     count, height, width = surfaces.shape
 
@@ -76,21 +84,29 @@ def draw(textures: Textures, sheet: Sheet, surfaces: Tensor, *, shows_places: bo
 
     # Lay the layers over one another, from far to near, with colors that are multiplied by their opacity.
     behind = _in_blocks(surfaces)
-    canvas = angles.new_zeros(4, *angles.shape)
+    x, y = (_in_blocks(one.expand(count, height, width)) for one in grids.positions(surfaces, height / width))
+    canvas = angles.new_zeros(7, *angles.shape)
     for depth in range(NUM_LAYERS, 0, -1):
         is_used, owners = (depths == depth).float().max(1)
         blocks = _chosen(is_used.flatten())
         owners = (first_objects + owners).flatten()[blocks]
-        pixels = _pixels(None if shows_places else textures, sheet, owners, angles[blocks], drops[blocks], behind[blocks])
-        pixels = pixels * is_used.flatten()[blocks, None]
-        canvas = canvas.index_copy(1, blocks, torch.addcmul(pixels, canvas[:, blocks], 1 - pixels[3:]))
+        pixels = _pixels(textures, sheet, owners, angles[blocks], drops[blocks], behind[blocks])
+        colors, opacity, cover = (pixels * is_used.flatten()[blocks, None]).split([3, 1, 1])
+        a, b, c, d = width * sheet.motions[owners].T[..., None]
+        motion = cover * torch.stack([a + b * x[blocks], c + d * y[blocks]])
+        light, moving = canvas[:, blocks].split([4, 3])
+        over = torch.cat([colors, opacity]) + light * (1 - opacity), torch.cat([motion, cover]) + moving * (1 - cover)
+        canvas = canvas.index_copy(1, blocks, torch.cat(over))
 
-    colors, opacity = _out_of_blocks(canvas, (count, height, width)).split([3, 1], dim=1)
-    return Layer(colors / opacity.clamp(min=MIN_OPACITY) - 1, opacity)
+    colors, opacity, motion, cover = _out_of_blocks(canvas, (count, height, width)).split([3, 1, 2, 1], dim=1)
+    return Covered(colors + (image + 1) * (1 - opacity) - 1, motion + flow * (1 - cover), opacity)
 
 
 def _pixels(textures: Textures | None, sheet: Sheet, owners: Tensor, angles: Tensor, drops: Tensor, behind: Tensor) -> Tensor:
-    """Draw one object in each of B blocks; returns the colors from 0 to 2 times the opacity, and that opacity; [4,B,P]."""
+    """Draw one object in each of B blocks; [5,B,P].
+
+    Returns the colors from 0 to 2 times the opacity, that opacity, and the opacity without the shadow.
+    """
     across, down = _in_crop(sheet.objects.box[owners][:, None], angles, drops)
     *fields, step_across, step_down = _sampled(sheet.maps, owners[:, None], across, down)
     crop = Crops(*fields)
@@ -101,10 +117,11 @@ def _pixels(textures: Textures | None, sheet: Sheet, owners: Tensor, angles: Ten
 
     # The shadow fades out toward the edge of the crop, and nothing lies beyond it.
     inside = (SHADOW_FADE * (0.5 - torch.maximum((across - 0.5).abs(), (down - 0.5).abs()))).clamp(0, 1)
-    cover = (0.5 + crop.distance * sheet.cell_px[owners, None]).clamp(0, 1) * ((inside > 0) & (behind != Surface.POLE))
+    is_shown = (inside > 0) & ~((behind == Surface.POLE) & is_solid(styles))
+    cover = (0.5 + crop.distance * sheet.cell_px[owners, None]).clamp(0, 1) * is_shown
     shadow = crop.shadow * inside * is_one_of(behind, GROUND)
     opacity = torch.lerp(shadow, torch.ones_like(shadow), cover)
-    return sheet.opacity[owners, None] * torch.cat([cover * (colors + 1).clamp(0, 2), opacity[None]])
+    return sheet.opacity[owners, None] * torch.cat([cover * (colors + 1).clamp(0, 2), opacity[None], cover[None]])
 
 
 def _chosen(is_used: Tensor) -> Tensor:

@@ -1,15 +1,17 @@
 """The losses that compare the predictions of `street-hd` with the renderer's truth, and its background with real frames.
 
-The truth of N glimpses, whose maps have pixels [H,W] or cells [h,w]:
+The truth of one frame of N glimpses, whose maps have pixels [H,W] or cells [h,w]:
 
-    labels            int64 [N,2,H,W], the classes of the catalog in two consecutive frames, with a segmenter's errors
-    object_ids        int64 [N,H,W], or zeros
-    surfaces_behind   int64 [N,H,W]
+    labels            [N,H,W], the classes of the catalog, with a segmenter's errors; `labels_before` has the previous ones
+    object_ids        [N,H,W], or zeros
+    surfaces_behind   [N,H,W]
+    is_object         bool [N,H,W]
     disparities       [N,2,h,w], of the nearest thing and of the scenery
     camera            [N,6], the vanishing point, the speed, the yaw, the pitch and the true focal length
     lanes             [N,7], as in `Geometry`, and whether each line exists
     scores            [N,2,h,w], the score of each cell, and its share of its object's weight
-    objects           [N,6,h,w], the kind, the view angle and the box that each cell should vote for
+    objects           [N,7,h,w], the kind, the view angle, the box and the stride that each cell should vote for
+    owners            [N,2,h,w], the id of that object, and the id of the one that the scenery hides there; 0 for none
 
 The truth of N portraits, whose maps have four pixels along each cell of a crop:
 
@@ -18,7 +20,7 @@ The truth of N portraits, whose maps have four pixels along each cell of a crop:
     distances         [N,1,H,W], cells inside the object's edge
     places            [N,2,H,W]
     outline           [N,1,h,w], as a label map would show it
-    object_style, pose, paint: see `objects_of`
+    object_style, pose, paint, gait: see `objects_of`
 """
 
 from __future__ import annotations
@@ -29,17 +31,21 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
+from flow.warp import in_frame
+from vidgen.networks import planes
+from vidgen.networks.warps import warp_bicubic, warp_nearest
 from vidgen.types import Losses
 from vidgen.vid2vid.generators.street_hd import grids
 from vidgen.vid2vid.generators.street_hd.background import is_one_of
-from vidgen.vid2vid.generators.street_hd.catalog import CELL_PX, KINDS, MIN_DISPARITY, Family, Surface
+from vidgen.vid2vid.generators.street_hd.catalog import CELL_PX, KIND_NAMES, KINDS, MIN_DISPARITY, UPRIGHT, Family, Surface
 from vidgen.vid2vid.generators.street_hd.geometry import Geometry
 from vidgen.vid2vid.generators.street_hd.places import Crops, Objects, shaded, turn_of
 from vidgen.vid2vid.generators.street_hd.textures import Textures
 
 Truth = Mapping[str, Tensor]
 
-_UPRIGHT = (Surface.HOUSE, Surface.FOLIAGE, Surface.FENCE, Surface.WALL)
+_ORDER_MARGIN = 0.1
+"""The logarithm of the ratio by which the scenery should be clearly nearer than an object, or clearly farther."""
 _MOTION_WEIGHTS = (2.0, 200.0, 200.0)
 """Speed, yaw and pitch count by the flow that they cause."""
 _VANISHING_WEIGHTS = (5.0, 30.0)
@@ -54,18 +60,21 @@ _EDGE_CELLS = 1.0
 """The distance to an object's edge matters mostly within this reach."""
 _NUM_COLOR_SAMPLES = 4096
 """Of each portrait."""
-_PLAIN_SURFACES = (Surface.SKY, Surface.ROAD, Surface.PAVEMENT, Surface.TERRAIN, Surface.HOOD, Surface.POLE, Surface.PAINT)
-_CURB_WEIGHT = 30.0
-"""Curbs cover so little of a frame that the shading would not learn them otherwise."""
+_SMOOTHNESS_WEIGHTS = (0.25, 0.5)
+"""For the brightness of objects, and for their share of paint."""
+_PLAIN_SURFACES = (Surface.SKY, Surface.ROAD, Surface.PAVEMENT, Surface.TERRAIN, Surface.HOOD, Surface.PAINT)
 
 
 def geometry_losses(geometry: Geometry, motion: Tensor, truth: Truth) -> Losses:
     """Compare what the geometry network sees in N glimpses, and the motion [N,3] that was fitted with it, with their truth."""
-    surfaces = grids.class_shares(truth["surfaces_behind"], CELL_PX, len(Surface))
+    surfaces = grids.class_shares(truth["surfaces_behind"].long(), CELL_PX, len(Surface))
+    objects = F.avg_pool2d(truth["is_object"][:, None].float(), CELL_PX)
     vanishing_point, true_motion, _ = truth["camera"].split([2, 3, 1], dim=1)
     return {
         "surfaces": 3 * F.cross_entropy(_by_cell(geometry.surface_logits), _by_cell(surfaces)),
         "depth": _depth_loss(geometry, surfaces, truth),
+        "order": _order_loss(geometry, surfaces, truth),
+        "presence": 6 * F.binary_cross_entropy_with_logits(geometry.object_logits, objects),
         "vanishing_point": _weighted_error(geometry.vanishing_point, vanishing_point, _VANISHING_WEIGHTS).mean(),
         "motion": torch.log1p(_weighted_error(motion, true_motion, _MOTION_WEIGHTS)).mean(),
         "lanes": _lane_loss(geometry, truth["lanes"]),
@@ -93,8 +102,23 @@ def _depth_loss(geometry: Geometry, surfaces: Tensor, truth: Truth) -> Tensor:
     _, y = grids.positions(nearest, height / width)
     ground = (y + 1 / width - truth["camera"][:, 1, None, None, None]).clamp(min=MIN_DISPARITY / 2).log()
     too_near = torch.where(nearest > ground + 0.1, (geometry.log_nearest - nearest).abs(), F.relu(geometry.log_nearest - ground))
-    is_upright = surfaces[:, _UPRIGHT].sum(1, keepdim=True) > 0.9
+    is_upright = surfaces[:, UPRIGHT].sum(1, keepdim=True) > 0.9
     return too_near.mean() + 2 * _mean_where((geometry.log_scenery - scenery).abs(), is_upright)
+
+
+def _order_loss(geometry: Geometry, surfaces: Tensor, truth: Truth) -> Tensor:
+    """Ask for scenery that is nearer than the objects that it hides, and farther than those that hide it."""
+    shown, hidden = truth["owners"].long().flatten(2).unbind(1)
+    weights, nearest, scenery = (maps.flatten(1) for maps in (truth["scores"][:, 0], geometry.log_nearest, geometry.log_scenery))
+    totals, amounts = (weights.new_zeros(len(weights), 256).scatter_add(1, shown, one) for one in (weights * nearest, weights))
+    of_objects = totals / amounts.clamp(min=1e-3)
+
+    is_upright = surfaces[:, UPRIGHT].sum(1).flatten(1) > 0.9
+    is_in_front = is_upright & (hidden > 0) & (amounts.gather(1, hidden) > 1)
+    is_behind = is_upright & (shown > 0) & (hidden == 0) & (amounts.gather(1, shown) > 1)
+    too_far = F.relu(_ORDER_MARGIN + of_objects.gather(1, hidden) - scenery)
+    too_near = F.relu(_ORDER_MARGIN + scenery - of_objects.gather(1, shown))
+    return _mean_where(4 * too_far * is_in_front + too_near * is_behind, is_in_front | is_behind)
 
 
 def _lane_loss(geometry: Geometry, lanes: Tensor) -> Tensor:
@@ -119,7 +143,7 @@ def _object_losses(geometry: Geometry, truth: Truth) -> Losses:
     def of_objects(maps: Tensor) -> Tensor:
         return _by_cell(maps).index_select(0, cells)
 
-    kinds, view, middles, sides = of_objects(truth["objects"]).split([1, 1, 2, 2], dim=1)
+    kinds, view, middles, sides, strides = of_objects(truth["objects"]).split([1, 1, 2, 2, 1], dim=1)
     kinds, weights = kinds[:, 0].long(), (weights * (scores + 0.15))[is_object][:, None]
     found_middles, log_sides = of_objects(geometry.boxes).chunk(2, dim=1)
     shift, growth = (found_middles - middles), (log_sides.exp() - sides) / 2
@@ -128,7 +152,13 @@ def _object_losses(geometry: Geometry, truth: Truth) -> Losses:
     views = torch.cat([view.cos(), view.sin(), (2 * view).cos(), (2 * view).sin()], dim=1)
     turns = weights * weights.new_tensor([kind.family != Family.PLATE for kind in KINDS])[kinds, None]
     view_errors = F.smooth_l1_loss(of_objects(geometry.views), views, reduction="none", beta=0.3)
+    log_errors = of_objects(geometry.log_errors)
+    surprise = edge_errors.detach().mean(1, keepdim=True) / 2 * torch.exp(-log_errors) + log_errors
+    walks = weights * (kinds == KIND_NAMES.index("pedestrian"))[:, None]
+    stride_errors = F.binary_cross_entropy_with_logits(of_objects(geometry.stride_logits), strides, reduction="none")
     return {
+        "errors": 0.2 * _mean_where(surprise, weights),
+        "strides": 0.1 * _mean_where(stride_errors, walks),
         "scores": 12 * score_loss,
         "boxes": _mean_where(5 * edge_errors + (log_sides - sides.clamp(min=1e-3).log()).abs(), weights),
         "views": 2 * _mean_where(view_errors, turns),
@@ -138,7 +168,7 @@ def _object_losses(geometry: Geometry, truth: Truth) -> Losses:
 
 def objects_of(truth: Truth) -> Objects:
     """Return the objects of N portraits."""
-    return Objects(truth["object_style"], truth["pose"][:, 0], truth["pose"][:, 1:], truth["paint"])
+    return Objects(truth["object_style"], truth["pose"][:, 0], truth["pose"][:, 1:], truth["paint"], truth["gait"])
 
 
 def portrait_losses(crops: Crops, textures: Textures, truth: Truth) -> Losses:
@@ -164,19 +194,33 @@ def portrait_losses(crops: Crops, textures: Textures, truth: Truth) -> Losses:
         "edges": _mean_where((crops.distance - distance.clamp(-8, 8)).abs(), edge_weights),
         "shadows": 3 * _mean_where((crops.shadow - shadow).abs(), 1 - opacity),
         "colors": 4 * F.smooth_l1_loss(drawn, colors, beta=0.05),
+        "speckles": _roughness(textures.detail) @ colors.new_tensor(_SMOOTHNESS_WEIGHTS),
         "light": 0.2 * (found.gain - 1).square().mean() + 0.2 * found.sheen.square().mean(),
     }
 
 
+def _roughness(planes: Tensor) -> Tensor:
+    """Return the total variation [C] of planes [C,H,W]. Few pixels meet each texel, so single texels would follow their noise."""
+    return planes.diff(dim=1).abs().mean((1, 2)) + planes.diff(dim=2).abs().mean((1, 2))
+
+
+def blending_error(frame: Tensor, clean: Tensor, previous: Tensor, flow: Tensor, surfaces: Tensor, past_share: float) -> Tensor:
+    """Compare a frame with the one from clean labels, which is calmed by its past wherever a surface stays in view.
+
+    That past is kept within the clean colors nearby, and the error is absolute. Otherwise a faint ghost would count as steady.
+
+    Args:
+        surfaces: the true ones of the previous frame and of this one, [N,2,H,W].
+    """
+    before, now = surfaces.float().split(1, dim=1)
+    stays_in_view = (warp_nearest(before, flow) == now) & in_frame(flow)
+    past = planes.clamp_to_neighbors(warp_bicubic(previous, flow), clean)
+    return (frame - torch.lerp(clean, past, past_share * stays_in_view)).abs().mean()
+
+
 def shading_error(drawn: Tensor, real: Tensor, surfaces: Tensor, is_visible: Tensor) -> Tensor:
     """Compare frames [N,3,H,W] on those of their surfaces [N,H,W] whose colors do not depend on a random texture."""
-
-    def is_near(surface: Surface) -> Tensor:
-        cells = F.avg_pool2d((surfaces == surface)[:, None].float(), CELL_PX)
-        return F.interpolate(F.max_pool2d(cells, 3, stride=1, padding=1), surfaces.shape[1:])[:, 0] > 0
-
-    is_curb = is_near(Surface.ROAD) & is_near(Surface.PAVEMENT)
-    weights = (1 + _CURB_WEIGHT * is_curb) * (is_visible & is_one_of(surfaces, _PLAIN_SURFACES))
+    weights = is_visible & is_one_of(surfaces, _PLAIN_SURFACES)
     return ((drawn - real).abs() * weights[:, None]).mean()
 
 

@@ -1,7 +1,7 @@
 """The network that finds the places on an object: for each cell of its crop, where that lies in the object's texture.
 
-A vehicle's places follow from its style and its pose alone, so it stays rigid however its labels tremble. A figure also reads its
-outline, which shows its arms and legs.
+A vehicle's places follow from its style and its pose alone, so it stays rigid however its labels tremble. A figure also reads the
+phase of its steps, and in some models its outline.
 
 Source: Wang et al., "Normalized Object Coordinate Space for Category-Level 6D Object Pose and Size Estimation", CVPR 2019.
 """
@@ -17,6 +17,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from vidgen.networks import planes
+from vidgen.networks.optional import OptionalConv2d
 from vidgen.vid2vid.generators.street_hd import grids
 from vidgen.vid2vid.generators.street_hd.catalog import CHART_HEIGHT, CROP, CROP_SIZE, KINDS, STYLE_KINDS, Family
 from vidgen.vid2vid.generators.street_hd.geometry import SLOPE
@@ -40,12 +41,14 @@ class Objects(NamedTuple):
         view: [M], the radians by which it points to the right of the ray that meets it.
         box: [M,4], its middle and its sides on the cylinder.
         paint: [M,3], see `catalog.PAINTS`.
+        gait: [M,2], of a figure, the cosine and the sine of the phase of its steps, times their swing.
     """
 
     style: Tensor
     view: Tensor
     box: Tensor
     paint: Tensor
+    gait: Tensor
 
 
 class Crops(NamedTuple):
@@ -87,13 +90,15 @@ class PlaceNetwork(nn.Module):
         self.modulations = nn.ModuleList(_OnCrops(_CODE_WIDTH, 2 * width) for width in _WIDTHS)
         self.blocks = nn.ModuleList(nn.ModuleList(_OnCrops(width, width, 3) for _ in range(2)) for width in _WIDTHS)
         self.head = _OnCrops(_WIDTHS[-1], len(Crops._fields) + 4, 3)
+        self.gaits = OptionalConv2d(2, _CODE_WIDTH)
 
     def forward(self, objects: Objects, outline: Tensor) -> Crops:
         """Return maps [M,*CROP_SIZE], given the share [M,1,*CROP_SIZE] of each cell that has an object's labels."""
-        code = F.leaky_relu(self.styles(objects.style) + self.poses(_pose_features(objects)), SLOPE)[..., None, None]
+        is_figure = of_kinds(objects.style, [kind.family == Family.FIGURE for kind in KINDS])
+        code = (self.styles(objects.style) + self.poses(_pose_features(objects)))[..., None, None]
+        code = F.leaky_relu(code + self.gaits((objects.gait * is_figure[:, None])[..., None, None]), SLOPE)
         for layer in self.mixing:
             code = code + F.leaky_relu(layer(code), SLOPE)
-        is_figure = of_kinds(objects.style, [kind.family == Family.FIGURE for kind in KINDS])
         across, down = (ramp.expand_as(outline) for ramp in shares_of_box(CROP_SIZE, outline.device))
         hints = torch.cat([outline * grids.per_video(is_figure, outline), across, down], dim=1)
 
@@ -137,7 +142,12 @@ def shaded(texels: Tensor, paint: Tensor, gain: Tensor, sheen: Tensor) -> Tensor
 
 def of_kinds(styles: Tensor, values: list[bool]) -> Tensor:
     """Return a property of each kind for some styles."""
-    return torch.tensor([values[kind] for kind in STYLE_KINDS], device=styles.device)[styles]
+    return _of_styles(tuple(values), styles.device)[styles]
+
+
+@grids.constant
+def _of_styles(of_each_kind: tuple[bool, ...], device: torch.device) -> Tensor:
+    return torch.tensor([of_each_kind[kind] for kind in STYLE_KINDS], device=device)
 
 
 def shares_of_box(size: tuple[int, int], device: torch.device) -> tuple[Tensor, Tensor]:

@@ -103,6 +103,16 @@ class Textures(nn.Module):
             yield toned
         yield from paint
 
+    def mean_colors(self) -> Tensor:
+        """Return the mean color of each texture, [3,number of textures]."""
+        return Textures._means(self) if torch.compiler.is_compiling() else derived(self, Textures._means)
+
+    def _means(self) -> Tensor:
+        columns = self.colors.float().mean(1).repeat_interleave(2, dim=1) + self.detail[0].float().mean(0)
+        means = columns.new_zeros(3, self.regions.shape[1]).index_add(1, self.owners, columns) / self.regions[1]
+        tones = _TONE_RATE * self.tones.float()
+        return means + tones.sum(1) + (tones[:, :3] * means).sum(1)
+
     def mipmaps(self) -> Tensor:
         """Return all halvings of the atlas in one image: narrower copies lie to the right, and lower ones below."""
         if torch.compiler.is_compiling() or (torch.is_grad_enabled() and self.detail.requires_grad):

@@ -84,7 +84,7 @@ def observe(surfaces: Tensor, log_disparity: Tensor, camera: Camera, start_m: Te
     shares = torch.stack([surfaces[:, list(layer)].sum(1) for layer in LAYERS], dim=1)
     weights = shares.square()
     amount, total = (_as_columns(maps.sum(2)) for maps in (weights, weights * log_disparity))
-    blur = _blur(total)
+    blur = _blur(total.device)
     disparity = _smoothed(total, amount, blur).exp().clamp(MIN_DISPARITY, _MAX_DISPARITY)
 
     # A wall ends below the cells in which none of it has begun. Unless the sky lies there, its roof is higher.
@@ -198,6 +198,7 @@ def _widths_m(disparity: Tensor) -> Tensor:
     return torch.maximum(_steps(depth_m).square() + _steps(aside_m).square(), shortest_m.square()).sqrt()
 
 
+@grids.constant
 def _column_positions(device: torch.device) -> Tensor:
     return grids.middles(NUM_COLUMNS, device) * (NUM_COLUMNS / COLUMNS_PER_WIDTH)
 
@@ -207,9 +208,10 @@ def _as_columns(values: Tensor) -> Tensor:
     return F.pad(F.interpolate(values, COLUMNS_PER_WIDTH, mode="linear"), (_MARGIN, _MARGIN))
 
 
-def _blur(like: Tensor) -> Tensor:
+@grids.constant
+def _blur(device: torch.device) -> Tensor:
     """Return the weight of each column in each other one, [NUM_COLUMNS,NUM_COLUMNS]."""
-    columns = torch.arange(NUM_COLUMNS, dtype=like.dtype, device=like.device)
+    columns = torch.arange(NUM_COLUMNS, dtype=torch.float32, device=device)
     distances = (columns - columns[:, None]).abs()
     return torch.exp(-(distances / _NEAR_BLUR).clamp(max=8).square() / 2) + _FAR_SHARE * torch.exp(-distances / _FAR_BLUR)
 

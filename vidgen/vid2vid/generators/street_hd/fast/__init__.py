@@ -4,8 +4,10 @@ Each function names the plain one whose result it gives, and calls that wherever
 the kernels read textures in 8 bits.
 """
 
+from vidgen.vid2vid.generators.street_hd.fast.blending import blended
 from vidgen.vid2vid.generators.street_hd.fast.crops import crops_of
-from vidgen.vid2vid.generators.street_hd.fast.objects import foreground_of
+from vidgen.vid2vid.generators.street_hd.fast.motion import normal_equations
+from vidgen.vid2vid.generators.street_hd.fast.objects import covered
 from vidgen.vid2vid.generators.street_hd.fast.scenery import background_of, shaded, surfaces_of
 
-__all__ = ["background_of", "crops_of", "foreground_of", "shaded", "surfaces_of"]
+__all__ = ["background_of", "blended", "covered", "crops_of", "normal_equations", "shaded", "surfaces_of"]

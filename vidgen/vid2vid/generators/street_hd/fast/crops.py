@@ -19,7 +19,7 @@ def crops_of(network: PlaceNetwork, objects: Objects, outline: Tensor) -> Crops:
     if not is_plain_inference():
         crops: Crops = network(objects, outline)
         return crops
-    maps = derived(network, _of_each_style)[:, objects.style]
+    maps = derived(network, _of_each_style).index_select(1, objects.style)
     solid = is_solid(objects.style).nonzero()[:, 0]
     if len(solid):
         solids = Objects(*(field[solid] for field in objects))
@@ -31,5 +31,5 @@ def _of_each_style(network: PlaceNetwork) -> Tensor:
     """Return the maps [C,len(STYLE_KINDS),*CROP_SIZE] of all styles in some pose."""
     styles = torch.arange(len(STYLE_KINDS), device=network.styles.weight.device)
     ones = network.styles.weight.new_ones(len(styles), 4)
-    objects = Objects(styles, view=ones[:, 0], box=ones, paint=ones[:, :3])
+    objects = Objects(styles, view=ones[:, 0], box=ones, paint=ones[:, :3], gait=ones[:, :2])
     return torch.stack(network(objects, ones.new_zeros(len(styles), 1, *CROP_SIZE)))

@@ -29,38 +29,39 @@ from vidgen.vid2vid.generators.street_hd import layers
 from vidgen.vid2vid.generators.street_hd.catalog import CROP, CROP_SIZE, FOCAL_LENGTH, Surface
 from vidgen.vid2vid.generators.street_hd.fast.scenery import is_ground
 from vidgen.vid2vid.generators.street_hd.fast.texels import Reader, between, packed
-from vidgen.vid2vid.generators.street_hd.layers import BLOCK_PX, Sheet
-from vidgen.vid2vid.generators.street_hd.places import UNTRAINED_LEVEL
+from vidgen.vid2vid.generators.street_hd.layers import BLOCK_PX, Covered, Sheet
+from vidgen.vid2vid.generators.street_hd.places import UNTRAINED_LEVEL, is_solid
 from vidgen.vid2vid.generators.street_hd.textures import Textures
-from vidgen.vid2vid.recurrence import Layer
 
-_CROP_ANGLE, _CROP_DROP, _PER_ANGLE, _PER_DROP, _OPACITY, _CELL_PX, _LEFT, _WIDTH, _PAINT = range(9)
+_CROP_ANGLE, _CROP_DROP, _PER_ANGLE, _PER_DROP, _OPACITY, _CELL_PX, _LEFT, _WIDTH, _IS_SOLID, _PAINT = range(10)
+_MOTION = _PAINT + 3
 """The columns of the table of objects. The first four are the corner of the crop on the cylinder, and its inverse sides."""
 
 
-def foreground_of(textures: Textures, sheet: Sheet, surfaces: Tensor) -> Layer:
-    """See `layers.draw`."""
-    if not compiler.suit(sheet.maps, textures.detail):
-        return layers.draw(textures, sheet, surfaces)
+def covered(textures: Textures, sheet: Sheet, surfaces: Tensor, image: Tensor, flow: Tensor) -> Covered:
+    """See `layers.draw`. The kernel writes into the flow."""
+    if not compiler.suit(image, sheet.maps, textures.detail):
+        return layers.draw(textures, sheet, surfaces, image, flow)
     count, height, width = surfaces.shape
     middles, sides = sheet.objects.box.chunk(2, dim=1)
     first, last = sides.new_tensor(CROP).chunk(2)
     columns = [middles + sides * first, 1 / (sides * (last - first)), sheet.opacity[:, None], sheet.cell_px[:, None]]
-    objects = torch.cat([*columns, textures.regions.T[sheet.objects.style], sheet.objects.paint], dim=1)
+    of_styles = textures.regions.T[sheet.objects.style], is_solid(sheet.objects.style)[:, None]
+    objects = torch.cat([*columns, *of_styles, sheet.objects.paint, sheet.motions], dim=1)
 
     per_frame = (objects, sheet.maps[0].permute(1, 2, 0).unflatten(0, (-1, CROP_SIZE[0])), sheet.inside_px)
-    result = sides.new_empty(count, 4, height, width)
+    result = Covered(image.clone(memory_format=torch.contiguous_format), dense(flow), sides.new_zeros(count, 1, height, width))
     _draw(
         *(values.contiguous().unflatten(0, (count, -1)) for values in per_frame),
         *sheet.on_cylinder(surfaces[:, ::BLOCK_PX, ::BLOCK_PX]),
         *sheet.on_cylinder(surfaces),
         dense(surfaces),
         *derived(textures, packed),
-        scratch(4, BLOCK_PX, BLOCK_PX),
-        result,
+        scratch(7, BLOCK_PX, BLOCK_PX),
+        *result,
         num_halvings=textures.num_halvings,
     )
-    return Layer(*result.split([3, 1], dim=1))
+    return result
 
 
 @Kernel
@@ -76,22 +77,24 @@ def _draw(
     words: Array,
     scales: Array,
     canvas: Array,
-    result: Array,
+    image: Array,
+    flow: Array,
+    opacity: Array,
     *,
     num_halvings: int,
 ) -> None:
     count, num_rows, num_columns = block_drops.shape
     require_shape(surfaces, count, BLOCK_PX * num_rows, BLOCK_PX * num_columns)
     require_shape(maps, count, objects.shape[1], *CROP_SIZE, 8)
+    _, height, width = surfaces.shape
+    for planes, num_channels in ((image, 3), (flow, 2), (opacity, 1)):
+        require_shape(planes, count, num_channels, height, width)
     reader, whole = Reader(words, scales, num_halvings), Span(0)
     half_block = 0.5 / (FOCAL_LENGTH * num_columns)
 
     for n, block_row in rows_of(block_drops, axis=1):
         for block_column in loop(num_columns):
             top, span = BLOCK_PX * block_row, Span(BLOCK_PX * block_column)
-            for row in loop(BLOCK_PX):
-                for channel in range(4):
-                    canvas[channel, row, whole] = 0.0
 
             # Each object goes below the nearer ones.
             depth = Variable(value(0, INDEX))
@@ -103,19 +106,31 @@ def _draw(
                 )
                 is_wanted = is_in_crop & (one[_OPACITY] > 0.0) & (depth.value < layers.NUM_LAYERS)
                 with when(is_wanted), when(_at(inside_px.part(n, number), across, down) > -layers.REACH_PX):
+                    with when(depth.value < 1):
+                        for row in loop(BLOCK_PX):
+                            for channel in range(7):
+                                canvas[channel, row, whole] = 0.0
                     depth.value += 1
                     for row in loop(BLOCK_PX):
                         place = _in_crop(one, angles[span], drops[n, top + row, span])
-                        pixels = _pixels(reader, one, maps.part(n, number), *place, surfaces[n, top + row, span].to(INT))
-                        uncovered = 1 - canvas[3, row, whole]
-                        for channel in range(4):
-                            canvas[channel, row, whole] += uncovered * pixels[channel]
+                        behind = surfaces[n, top + row, span].to(INT)
+                        *light, cover = _pixels(reader, one, maps.part(n, number), *place, behind)
+                        across_px = one[_MOTION] * width + one[_MOTION + 1] * (span.places() + 0.5 - 0.5 * width)
+                        down_px = one[_MOTION + 2] * width + one[_MOTION + 3] * (top + row + 0.5 - 0.5 * height)
+                        for first, channels in ((0, light), (4, [cover * across_px, cover * down_px, cover])):
+                            uncovered = 1 - canvas[first + len(channels) - 1, row, whole]
+                            for channel, added in enumerate(channels, start=first):
+                                canvas[channel, row, whole] += uncovered * added
 
-            for row in loop(BLOCK_PX):
-                opacity = result[n, 3, top + row, span] = canvas[3, row, whole]
-                scale = 1 / maximum(opacity, layers.MIN_OPACITY)
-                for channel in range(3):
-                    result[n, channel, top + row, span] = canvas[channel, row, whole] * scale - 1
+            with when(depth.value > 0):
+                for row in loop(BLOCK_PX):
+                    opacity[n, 0, top + row, span] = canvas[3, row, whole]
+                    for channel in range(3):
+                        below = (image[n, channel, top + row, span] + 1) * (1 - canvas[3, row, whole])
+                        image[n, channel, top + row, span] = canvas[channel, row, whole] + below - 1
+                    for axis in range(2):
+                        below = flow[n, axis, top + row, span] * (1 - canvas[6, row, whole])
+                        flow[n, axis, top + row, span] = canvas[4 + axis, row, whole] + below
 
 
 def _pixels(reader: Reader, one: Array, maps: Array, across: Value, down: Value, behind: Value) -> list[Value]:
@@ -125,11 +140,11 @@ def _pixels(reader: Reader, one: Array, maps: Array, across: Value, down: Value,
     reflectances = (color + UNTRAINED_LEVEL + 2 * painted * one[_PAINT + channel] for channel, color in enumerate(colors))
 
     inside = (layers.SHADOW_FADE * (0.5 - maximum(abs(across - 0.5), abs(down - 0.5)))).clamp(0, 1)
-    is_shown = (inside > 0.0) & ~behind.equals(int(Surface.POLE))
+    is_shown = (inside > 0.0) & ~(behind.equals(int(Surface.POLE)) & (one[_IS_SOLID] > 0.0))
     cover = where(is_shown, (0.5 + distance * one[_CELL_PX]).clamp(0, 1), 0.0)
     shadow = where(is_ground(behind), shadow * inside, 0.0)
     lit = [cover * (sheen + gain * reflectance).clamp(0, 2) for reflectance in reflectances]
-    return [one[_OPACITY] * channel for channel in (*lit, shadow + (1 - shadow) * cover)]
+    return [one[_OPACITY] * channel for channel in (*lit, shadow + (1 - shadow) * cover, cover)]
 
 
 def _in_crop(one: Array, angle: Value, drop: Value) -> tuple[Value, Value]:

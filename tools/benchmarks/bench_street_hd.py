@@ -1,13 +1,18 @@
-"""Measure `street-hd` beside other street models, at 1024x512 and without instance maps.
+"""Measure `street-hd` beside other street models, without instance maps.
 
-    python tools/benchmarks/bench_street_hd.py street-hd street street-gan --real data/cityscapes_drives --pictures out
-    python tools/benchmarks/bench_street_hd.py street-hd --real data/cityscapes_drives --parts real generated --ablate
+    python tools/benchmarks/bench_street_hd.py street-hd street --real data/cityscapes_drives --before CHECKOUT --pictures out \\
+        --maps data/stuttgart/labels data/camvid/labels/0016E5@15 data/carla/drive.gif
 
---real is a folder as for bench_streets.py. The parts are:
+--real is a folder of drives at 1024x512 as for bench_streets.py, at 17 frames a second. --maps are further label maps, with their
+frame rate after an @ if they are a folder with another one. --before adds the street-hd of another checkout to the parts real,
+lasting and speed. The parts are:
 
-    real        the graded look distance, the likeness of cars, and the warping error relative to the real video's
+    real        the graded look distance, the likeness of cars, the warping error relative to the real video's, and the share of
+                DETR's objects in the real frames that it finds in the drawn ones
+    lasting     on all label maps, the transient content, and the share of the objects that live for half a second or less
+    mask        the warping error and the sharpness with the occlusion mask, and with constants in its place
     generated   on three drives that no model has seen, the share of the true motion that optical flow finds
-    cars        the vehicles that change their appearance, scored as by street_tracks.py; only for models like street-hd
+    cars        the vehicles that change their appearance, scored as by street_tracks.py
     minute      the first and the last second of a generated drive of one minute, at 512x256
     speed       `vidgen translate` from file to file, in processes of its own; on an idle Linux machine
 """
@@ -25,47 +30,114 @@ import tempfile
 import time
 from collections import Counter
 from collections.abc import Iterator
-from contextlib import contextmanager
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
+from typing import NamedTuple
+from unittest.mock import patch
 
-import cv2
 import numpy as np
+import street_hd_videos
 import street_tracks
 import torch
-from bench_street_gan import MINUTE, RenderedDrive, draw, graded_look, motion_scores, pixel_scores
+from bench_street_gan import MINUTE, RenderedDrive, graded_look, motion_scores, pixel_scores
 from bench_street_speed import join_drives
 from bench_streets import TABLE, Drive, drives_in, show, stills_of
 from street_drives import DRIVES
-from street_scores import Measured, car_likeness
+from street_hd_videos import Video, video_of
+from street_scores import Measured, car_likeness, objects_found
 from torch.nn import functional as F
 
 import vidgen
 from vidgen.data import drives as generated
 from vidgen.data.rendered.shots import GeneratedShot
 from vidgen.evaluation.look import look_tokens
+from vidgen.imaging.conditions import resize_labels
 from vidgen.media import images
 from vidgen.media.label_names import nearest_classes
-from vidgen.networks import noise
-from vidgen.streets.roles import is_kind_of
-from vidgen.vid2vid.generators.street_hd import grids
-from vidgen.vid2vid.generators.street_hd.camera import Camera
+from vidgen.media.label_recognition import LabelReader
+from vidgen.metrics.identity import patch_features
+from vidgen.metrics.transients import TransientContent, transient_content
+from vidgen.vid2vid.generators.street_hd import grids, steps
 from vidgen.vid2vid.generators.street_hd.catalog import CROP, CROP_SIZE, Family
 from vidgen.vid2vid.generators.street_hd.foreground import objects_of
+from vidgen.vid2vid.generators.street_hd.geometry import families_of
 from vidgen.vid2vid.generators.street_hd.model import StreetHdModel
-from vidgen.vid2vid.generators.street_hd.network import NUM_CHANCES
-from vidgen.vid2vid.generators.street_hd.tracks import Tracks, families_of
+from vidgen.weights import hub
 
-PARTS = ("real", "generated", "cars", "minute", "speed")
-SIZE = (512, 1024)
+PARTS = ("real", "lasting", "mask", "generated", "cars", "minute", "speed")
+SIZE, FPS = (512, 1024), 17.0
 UNSEEN = [
-    generated.Drive(seed=2027 + number, road=road, size=SIZE, fps=17.0) for number, road in enumerate(("town", "bends", "avenue"))
+    generated.Drive(seed=2027 + number, road=road, size=SIZE, fps=FPS) for number, road in enumerate(("town", "bends", "avenue"))
 ]
 NUM_UNSEEN_FRAMES, FIRST_UNSEEN_FRAME = 12, 100
-CROPS = {"building": 192, "car": 192, "person": 96}
-"""The side of the crops of each class, in pixels."""
-NUM_CROPS = 8
+MAX_FRAMES = 60
+NUM_TRANSIENT_FRAMES, UPPER_SHARE, TRANSIENT_COLUMNS = 16, 300 / 512, 52
+"""Transient content is measured in each piece of so many frames, in the upper part of the frame, with so many patches across."""
+MIN_OBJECT_PX, SHORT_S = 16, 0.5
+CONSTANT_MASKS = (0.2, 0.35, 0.5, 0.7, 1.0)
+NUM_CROPS, CROP_PX = 8, 192
 POLL_SECONDS = 0.05
+
+
+class Maps(NamedTuple):
+    """The label maps of a drive as Cityscapes' ids [T,H,W], and its real frames, if it has any."""
+
+    name: str
+    classes: np.ndarray
+    fps: float
+    real: Measured | None = None
+
+
+@dataclass(eq=False)
+class Contestant:
+    """A model of this checkout, or the included model of that name in another one."""
+
+    name: str
+    path: Path
+    checkout: Path | None = None
+    _videos: dict[str, Video] = field(default_factory=dict)
+
+    @functools.cached_property
+    def model(self) -> vidgen.Model:
+        """The model of this checkout."""
+        return vidgen.Model.load(self.path, threads=1)
+
+    @property
+    def street_hd(self) -> StreetHdModel | None:
+        """Its translator, if that is the street-hd of this checkout."""
+        return self.model.translator if self.checkout is None and isinstance(self.model.translator, StreetHdModel) else None
+
+    def video(self, maps: Maps) -> Video:
+        """Draw a drive, once."""
+        if maps.name not in self._videos:
+            self._videos[maps.name] = self._drawn_elsewhere(maps) if self.checkout else video_of(self.model, maps.classes, maps.fps)
+        return self._videos[maps.name]
+
+    def _drawn_elsewhere(self, maps: Maps) -> Video:
+        with tempfile.TemporaryDirectory() as folder:
+            np.savez(Path(folder, "maps.npz"), classes=maps.classes, fps=maps.fps)
+            line = [sys.executable, street_hd_videos.__file__, str(self.path), "maps.npz", "video.npz"]
+            subprocess.run(line, cwd=folder, env=environment_of(self.checkout), check=True)
+            with np.load(Path(folder, "video.npz")) as found:
+                return Video(**found)
+
+
+def environment_of(checkout: Path | None) -> dict[str, str]:
+    """Return that of a process which imports another checkout, or this one."""
+    return dict(os.environ) | ({} if checkout is None else {"PYTHONPATH": str(checkout.resolve())})
+
+
+def read_maps(argument: str) -> Maps:
+    """Read label maps in any form that `translate` reads. Wide ones are reduced to the width of `SIZE`."""
+    path, _, fps = argument.partition("@")
+    source, reader = vidgen.load("street-hd").open(path).main, LabelReader(TABLE, None)
+    reader.inspect(source)
+    scale = min(1, SIZE[1] / source.size[1])
+    size = round(scale * source.size[0]), round(scale * source.size[1])
+    frames = source.read(0, min(MAX_FRAMES, source.count()))
+    classes = np.stack([resize_labels(reader.read(frame).clip(min=0).astype(np.uint8), size) for frame in frames])
+    name = next(part for part in reversed(Path(path).parts) if part != "labels")
+    return Maps(name, classes, float(fps or (FPS if Path(path).is_dir() else source.frame_rate)))
 
 
 @functools.cache
@@ -95,20 +167,57 @@ def generated_scores(videos: list[np.ndarray]) -> dict[str, float]:
     return {name: float(np.nanmean([row[name] for row in rows])) for name in ("road", "houses", "stuck", "warping error")}
 
 
-def drawn_vehicles(model: vidgen.Model, labels: list[np.ndarray]) -> Iterator[street_tracks.Drawn]:
-    """Yield the outlines of the vehicles that a model like street-hd draws as a map of ids, with the heading and look of each."""
-    session = model.session(labels[0].shape, table=TABLE)
-    chances = noise.uniform_of_video([NUM_CHANCES], 0, offset=0).view(-1, 3)[:, :2]
+def transients_of(frames: np.ndarray) -> tuple[float, TransientContent]:
+    """Return the mean figure of the pieces of a video, and the transient content of all of it."""
+    network, upper = hub.load(hub.DINOV2), frames[:, : round(UPPER_SHARE * frames.shape[1])]
+    grid = round(TRANSIENT_COLUMNS * upper.shape[1] / upper.shape[2]), TRANSIENT_COLUMNS
+    whole = transient_content([patch_features(network, frame, grid).reshape(*grid, -1) for frame in upper])
+    pieces = np.array_split(whole.maps, max(1, round(len(frames) / NUM_TRANSIENT_FRAMES)))
+    return float(np.mean([TransientContent(piece).figure for piece in pieces])), whole
+
+
+def lifetimes(video: Video, fps: float) -> Counter[str]:
+    """Count the objects of some size, the short-lived ones, those of them within the clip, and those that blink."""
+    counts: Counter[str] = Counter()
+    for identity in np.unique(video.objects[:, 1]):
+        frames, _, sides_px = video.objects[video.objects[:, 1] == identity].T
+        if sides_px.max() >= MIN_OBJECT_PX:
+            is_short = len(frames) <= SHORT_S * fps
+            is_cut_short = frames[0] == 0 or frames[-1] == len(video.frames) - 1
+            counts.update(objects=1, short=int(is_short), inner=int(is_short and not is_cut_short))
+            counts.update(blinking=int(np.ptp(frames) >= len(frames)))
+    return counts
+
+
+def crops_around(frames: np.ndarray, content: TransientContent) -> np.ndarray:
+    """Show consecutive crops of the place with the most transient content. The crops stand still in the frame."""
+    worst, (_, height, width, _) = int(content.per_frame.argmax()), frames.shape
+    x, y = content.worst_place(worst)
+    first, top, left = (
+        int(np.clip(middle - side / 2, 0, length - side))
+        for middle, side, length in (
+            (worst, NUM_CROPS, len(frames)),
+            (y * UPPER_SHARE * height, CROP_PX, height),
+            (x * width, CROP_PX, width),
+        )
+    )
+    return np.hstack(frames[first : first + NUM_CROPS, top : top + CROP_PX, left : left + CROP_PX])
+
+
+def drawn_vehicles(model: vidgen.Model, labels: np.ndarray, fps: float) -> Iterator[street_tracks.Drawn]:
+    """Yield the outlines of the vehicles that street-hd draws as a map of ids, with the heading and the look of each."""
+    scenes = []
+    with patch.object(
+        steps.StreetSteps, "draw", lambda _, scene, draw=steps.StreetSteps.draw: scenes.append(scene) or draw(_, scene)
+    ):
+        video_of(model, labels, fps)
     left, top, right, bottom = CROP
-    for one in labels:
-        session.step(one)
-        memory = session._state.memory
-        tracks, camera = Tracks.of_table(memory["tracks"]), Camera(*memory["camera"].unbind(1))
-        ids, vehicles = torch.zeros(one.shape, dtype=torch.int32), {}
-        x, y = grids.positions(ids, len(one) / one.shape[1])
-        angles, drops = grids.onto_cylinder(x, y - camera.horizon[0])
-        is_drawn = (tracks.opacity[0, :, 0] > 0.5) & (families_of(tracks.kind)[0, :, Family.VEHICLE] > 0)
-        objects = objects_of(tracks, chances)
+    for scene in scenes:
+        cast, ids, vehicles = scene.cast, torch.zeros(labels.shape[1:], dtype=torch.int32), {}
+        x, y = grids.positions(ids, len(ids) / ids.shape[1])
+        angles, drops = grids.onto_cylinder(x, y - scene.sight.camera.horizon[0])
+        is_drawn = cast.is_drawn[0, :, 0] * families_of(cast.kind)[0, :, Family.VEHICLE] > 0
+        objects = objects_of(cast, scene.chances.view(-1, 3)[:, :2])
         with torch.inference_mode():
             distances = model.translator.network.foreground.places(objects, torch.zeros(len(objects.style), 1, *CROP_SIZE)).distance
         for row in reversed(is_drawn.nonzero()[:, 0].tolist()):
@@ -117,30 +226,25 @@ def drawn_vehicles(model: vidgen.Model, labels: list[np.ndarray]) -> Iterator[st
             down = ((drops - drop) / height - top) / (bottom - top)
             grid = 2 * torch.stack([across.expand_as(down), down], dim=-1) - 1
             ids[F.grid_sample(distances[None, None, row], grid[None], align_corners=False)[0, 0] > 0] = 1 + row
-            look = int(tracks.identity[0, row]), int(objects.style[row])
+            look = int(cast.identity[0, row]), int(objects.style[row])
             vehicles[1 + row] = float(objects.view[row] + angle), look
         yield ids.numpy(), vehicles
 
 
-def crops_of(frames: np.ndarray, classes: np.ndarray) -> np.ndarray:
-    """Show consecutive crops of the largest wall, car and person, a row each. The crops stand still in the frame."""
-    rows, last = [], len(frames) * 2 // 3
-    for name, side in CROPS.items():
-        mask = is_kind_of(TABLE.names, name)[classes[last - NUM_CROPS // 2, : len(frames[0]) * 4 // 5]]
-        *_, (column, row) = cv2.minMaxLoc(cv2.blur(mask.astype(np.float32), (side // 2, side // 2), borderType=cv2.BORDER_CONSTANT))
-        top, left = (
-            int(np.clip(middle - side // 2, 0, length - side))
-            for middle, length in zip((row, column), frames.shape[1:3], strict=True)
-        )
-        crops = frames[last - NUM_CROPS : last, top : top + side, left : left + side]
-        rows.append(np.hstack([cv2.resize(crop, (max(CROPS.values()),) * 2, interpolation=cv2.INTER_CUBIC) for crop in crops]))
-    return np.vstack(rows)
+class Timing(NamedTuple):
+    """What a run of `vidgen translate` has taken."""
+
+    seconds: float
+    cpu_seconds: float
+    peak_mib: float
+    num_frames: int
 
 
-def timed_translation(model: Path, labels: str, folder: Path) -> tuple[float, float, float, int]:
-    """Run the command; returns its seconds, its CPU seconds, its peak MiB and its number of frames."""
+def timed_translation(model: Path, labels: str, folder: Path, checkout: Path | None = None) -> Timing:
+    """Run the command, with its result in a folder."""
     line = [
         sys.executable,
+        "-P",
         "-m",
         "vidgen",
         "--json",
@@ -153,7 +257,7 @@ def timed_translation(model: Path, labels: str, folder: Path) -> tuple[float, fl
         "--overwrite",
     ]
     started = time.perf_counter()
-    with subprocess.Popen(line, stdout=subprocess.PIPE) as process:
+    with subprocess.Popen(line, stdout=subprocess.PIPE, env=environment_of(checkout)) as process:
         assert process.stdout is not None
         peak_kib = 0
         while not (ended := os.wait4(process.pid, os.WNOHANG))[0]:  # its ru_maxrss would count the memory of this process
@@ -161,98 +265,118 @@ def timed_translation(model: Path, labels: str, folder: Path) -> tuple[float, fl
             peak_kib = int(found[1]) if found else peak_kib
             time.sleep(POLL_SECONDS)
         usage, answer = ended[2], process.stdout.read()
-    return time.perf_counter() - started, usage.ru_utime + usage.ru_stime, peak_kib / 1024, json.loads(answer)["frames"]
+    return Timing(time.perf_counter() - started, usage.ru_utime + usage.ru_stime, peak_kib / 1024, json.loads(answer)["frames"])
 
 
 class Benchmark:
     """The parts of the table. Each prints rows for one model."""
 
-    def __init__(self, root: Path, pictures: Path | None) -> None:
+    def __init__(self, root: Path, further: list[Maps], pictures: Path | None) -> None:
         self._root, self._pictures = root, pictures
         self._drives = list(drives_in(root))
+        self._filmed = [Maps(drive.name, drive.classes, FPS, drive.real) for drive in self._drives]
+        self._further = further
         self._stills = stills_of(drive.real.frames for drive in self._drives)
 
     @functools.cached_property
     def _look(self) -> torch.Tensor:
         return look_tokens(self._stills)
 
-    def real(self, name: str, model: vidgen.Model) -> None:
+    def real(self, who: Contestant) -> None:
         """Compare with the filmed frames."""
-        videos = [draw(model, drive.classes) for drive in self._drives]
+        videos = [Measured(who.video(maps).frames) for maps in self._filmed]
         pairs = list(zip(videos, self._drives, strict=True))
-        likenesses = [value for video, drive in pairs for value in car_likeness(video, drive.real.frames, cars_of(drive))]
+        likenesses = [value for video, drive in pairs for value in car_likeness(video.frames, drive.real.frames, cars_of(drive))]
         scores = {
-            "graded look": graded_look(stills_of(videos), self._stills, self._look),
+            "graded look": graded_look(stills_of(video.frames for video in videos), self._stills, self._look),
             "likeness of cars": np.mean(likenesses),
-            "warping": np.mean([Measured(video).warping_error / drive.real.warping_error for video, drive in pairs]),
+            "warping": np.mean([video.warping_error / drive.real.warping_error for video, drive in pairs]),
+            "objects found": np.nanmean([objects_found(video, drive.real) for video, drive in pairs]),
         }
-        show(name, "real", scores)
-        self._write_pictures(name, videos, self._drives)
+        show(who.name, "real", scores)
 
-    def generated(self, name: str, model: vidgen.Model) -> None:
-        """Compare with the true motion."""
-        drives = [truth.drive for truth in unseen_drives()]
-        videos = [draw(model, drive.classes) for drive in drives]
-        show(name, "generated", generated_scores(videos))
-        self._write_pictures(name, videos, drives)
+    def lasting(self, who: Contestant) -> None:
+        """Measure what melts, and how long objects live."""
+        total: Counter[str] = Counter()
+        for maps in (*self._filmed, *self._further):
+            video = who.video(maps)
+            (figure, content), counts = transients_of(video.frames), lifetimes(video, maps.fps)
+            total += counts
+            show(who.name, maps.name, {"transient content": figure, **counts})
+            if self._pictures:
+                images.write_png(self._pictures / f"{maps.name} {who.name}.png", video.frames[len(video.frames) // 2])
+                images.write_png(self._pictures / f"{maps.name} {who.name} worst.png", crops_around(video.frames, content))
+        if total:
+            shares = {"short-lived": total["short"], "not at an end of the clip": total["inner"], "blinking": total["blinking"]}
+            show(who.name, f"{total['objects']} objects", {name: count / total["objects"] for name, count in shares.items()})
 
-    def _write_pictures(self, name: str, videos: list[np.ndarray], drives: list[Drive]) -> None:
-        if self._pictures is None:
+    def transients_of_the_footage(self) -> None:
+        """Measure the filmed frames as `lasting` does."""
+        for drive in self._drives:
+            show("real frames", drive.name, {"transient content": transients_of(drive.real.frames)[0]})
+
+    def mask(self, who: Contestant) -> None:
+        """Compare the occlusion mask with constants. Blur lowers the warping error too, so the sharpness stands beside it."""
+        if (translator := who.street_hd) is None:
             return
-        for video, drive in zip(videos, drives, strict=True):
-            images.write_png(self._pictures / f"{drive.name} {name}.png", video[len(video) // 2])
-            images.write_png(self._pictures / f"{drive.name} {name} crops.png", crops_of(video, drive.classes))
+        for constant in (None, *CONSTANT_MASKS):
+            with patch.object(translator, "fixed_mask", constant):
+                videos = [(Measured(video_of(who.model, maps.classes, maps.fps).frames), maps.real) for maps in self._filmed]
+            scores = {
+                "warping": np.mean([video.warping_error / real.warping_error for video, real in videos]),
+                "sharpness": np.mean([video.gradient_energy / real.gradient_energy for video, real in videos]),
+            }
+            show(who.name, "learned mask" if constant is None else f"mask of {constant}", scores)
 
-    def cars(self, name: str, model: vidgen.Model) -> None:
+    def generated(self, who: Contestant) -> None:
+        """Compare with the true motion."""
+        if who.checkout is None:
+            videos = [video_of(who.model, truth.drive.classes, FPS).frames for truth in unseen_drives()]
+            show(who.name, "generated", generated_scores(videos))
+
+    def cars(self, who: Contestant) -> None:
         """Follow the true vehicles of the drives of street_tracks.py, without its traffic jam."""
-        if not isinstance(model.translator, StreetHdModel):
+        if who.street_hd is None:
             return
         counts: Counter[str] = Counter()
         for number, drive in enumerate(DRIVES.values()):
             if drive.traffic != "jam":
                 truths = list(replace(drive, seed=number).frames(street_tracks.NUM_FRAMES, street_tracks.FIRST_FRAME))
-                counts += street_tracks.count_errors(truths, drawn_vehicles(model, [truth.labels for truth in truths]))
-        show(name, "cars", street_tracks.shares_of(counts))
+                labels = np.stack([truth.labels for truth in truths])
+                counts += street_tracks.count_errors(truths, drawn_vehicles(who.model, labels, drive.fps))
+        show(who.name, "cars", street_tracks.shares_of(counts))
 
-    def minute(self, name: str, model: vidgen.Model) -> None:
+    def minute(self, who: Contestant) -> None:
         """Compare the first and the last second. They show other places, so the last one is also drawn without a past."""
+        if who.checkout is not None:
+            return
         count = round(MINUTE.fps)
         labels = np.stack([frame.labels for frame in MINUTE.frames(60 * count)])
-        frames = draw(model, labels)
-        for which, second in {
-            "first": frames[:count],
-            "last": frames[-count:],
-            "restarted last": draw(model, labels[-count:]),
-        }.items():
+        frames, restarted = (video_of(who.model, maps, MINUTE.fps).frames for maps in (labels, labels[-count:]))
+        for which, second in {"first": frames[:count], "last": frames[-count:], "restarted last": restarted}.items():
             look = graded_look(list(second), self._stills, self._look)
-            show(name, f"{which} second", {"sharpness": Measured(second).gradient_energy ** 0.5, "graded look": look})
+            show(who.name, f"{which} second", {"sharpness": Measured(second).gradient_energy ** 0.5, "graded look": look})
         if self._pictures:
-            images.write_png(
-                self._pictures / f"minute {name}.png", np.hstack([np.vstack(half) for half in np.split(frames[149::150], 2)])
-            )
+            sheet = np.hstack([np.vstack(half) for half in np.split(frames[149::150], 2)])
+            images.write_png(self._pictures / f"minute {who.name}.png", sheet)
 
-    def speed(self, name: str, model: vidgen.Model) -> None:
+    def speed(self, who: Contestant) -> None:
         """Time one frame and all frames; their difference is the time of the further frames."""
-        for stride in (1, 2):
-            with tempfile.TemporaryDirectory() as scratch:
-                folder = Path(scratch)
-                join_drives(self._root, folder, stride)
-                first, whole = (timed_translation(model.path, f"{folder / 'labels'}{part}", folder) for part in ("[0:2]", ""))
-            seconds, cpu_seconds = ((whole[index] - first[index]) / (whole[3] - first[3]) for index in (0, 1))
-            scores = {"s a frame": seconds, "CPU s a frame": cpu_seconds, "s for two frames": first[0]}
-            show(name, f"{SIZE[1] // stride} wide", scores | {"MiB for two frames": first[2], "MiB": whole[2]})
-
-
-@contextmanager
-def without(part: str, model: StreetHdModel) -> Iterator[None]:
-    """Turn off a part that needs no other training."""
-    settings, network = model.settings, model.network
-    model.settings = settings.model_copy(update={"blends": part != "mask"})
-    network.carries_places = part != "carried places"
-    try:
-        yield
-    finally:
-        model.settings, network.carries_places = settings, settings.carries_places
+        with tempfile.TemporaryDirectory() as scratch:
+            folder = Path(scratch)
+            join_drives(self._root, folder, 1)
+            _, first, whole = (
+                timed_translation(who.path, f"{folder / 'labels'}{part}", folder, who.checkout) for part in ("[0:1]", "[0:1]", "")
+            )
+        count = whole.num_frames - first.num_frames
+        scores = {
+            "frames a second": count / (whole.seconds - first.seconds),
+            "CPU s a frame": (whole.cpu_seconds - first.cpu_seconds) / count,
+            "s for one frame": first.seconds,
+            "CPU s for one frame": first.cpu_seconds,
+            "MiB": whole.peak_mib,
+        }
+        show(who.name, "speed", scores)
 
 
 def main() -> None:
@@ -260,21 +384,30 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("models", nargs="+", type=Path)
     parser.add_argument("--real", type=Path, required=True)
+    parser.add_argument("--maps", nargs="+", default=(), help="label maps of further drives")
+    parser.add_argument("--before", type=Path, help="another checkout of vidgen")
     parser.add_argument("--parts", nargs="+", choices=PARTS, default=PARTS)
     parser.add_argument(
         "--ablate", action="store_true", help="rows for the first model without its mask, and without carried places"
     )
     parser.add_argument("--pictures", type=Path, help="a folder for frames and consecutive crops")
     options = parser.parse_args()
-    benchmark = Benchmark(options.real, options.pictures)
-    for number, path in enumerate(options.models):
-        model = vidgen.Model.load(path, threads=1)
+    benchmark = Benchmark(options.real, list(map(read_maps, options.maps)), options.pictures)
+
+    contestants = [Contestant(path.stem, path) for path in options.models]
+    if options.before:
+        contestants.append(Contestant("before", Path("street-hd"), options.before))
+    for who in contestants:
         for part in options.parts:
-            getattr(benchmark, part)(path.stem, model)
-        for missing in ("mask", "carried places") if options.ablate and not number else ():
-            with without(missing, model.translator):
-                for part in (part for part in options.parts if part in ("real", "generated")):
-                    getattr(benchmark, part)(f"without {missing}", model)
+            getattr(benchmark, part)(who)
+    if options.ablate:
+        without_mask, unplaced = (Contestant(f"without {part}", options.models[0]) for part in ("mask", "carried places"))
+        without_mask.street_hd.fixed_mask, unplaced.street_hd.network.carries_places = 1.0, False
+        for who in (without_mask, unplaced):
+            for part in (part for part in options.parts if part in ("real", "generated")):
+                getattr(benchmark, part)(who)
+    if "lasting" in options.parts:
+        benchmark.transients_of_the_footage()
     if "generated" in options.parts:
         show("true frames", "generated", generated_scores([truth.drive.real.frames for truth in unseen_drives()]))
 

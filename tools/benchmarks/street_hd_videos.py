@@ -1,0 +1,65 @@
+"""Draw label maps with a street model, and note which objects it draws. bench_street_hd.py also runs this file in other checkouts.
+
+python tools/benchmarks/street_hd_videos.py MODEL MAPS.npz RESULT.npz
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from fractions import Fraction
+from typing import Any, NamedTuple
+from unittest.mock import patch
+
+import numpy as np
+
+import vidgen
+from vidgen.media import labels
+from vidgen.vid2vid.generators.street_hd import foreground
+from vidgen.vid2vid.generators.street_hd.catalog import FOCAL_LENGTH
+
+_LAST_CITYSCAPES_ID = 34
+
+
+class Video(NamedTuple):
+    """Frames uint8 [T,H,W,3], and a row [frame, identity, pixels of the longer side] for each object that a frame shows."""
+
+    frames: np.ndarray
+    objects: np.ndarray
+
+
+@contextmanager
+def drawn_objects() -> Iterator[list[Any]]:
+    """Collect the table of objects of each frame that street-hd draws on one thread."""
+    tables, objects_of = [], foreground.objects_of
+
+    def noted(table: Any, chances: Any) -> Any:
+        tables.append(table)
+        return objects_of(table, chances)
+
+    with patch.object(foreground, "objects_of", noted):
+        yield tables
+
+
+def video_of(model: vidgen.Model, classes: np.ndarray, fps: float, **options: Any) -> Video:
+    """Translate maps of Cityscapes' ids. A street model paints lane markings only if the table has none."""
+    table = labels.named("cityscapes_lanes" if classes.max() > _LAST_CITYSCAPES_ID else "cityscapes")
+    with drawn_objects() as tables:
+        frames = np.stack(list(model.translate(classes, table=table, frame_rate=Fraction(fps), **options)))
+
+    rows, edge = [], np.arctan(0.5 / FOCAL_LENGTH)
+    for number, objects in enumerate(tables):
+        is_drawn = (objects.is_drawn if hasattr(objects, "is_drawn") else objects.opacity)[0, :, 0].numpy() > 0
+        angle, _, width, height = objects.box[0].numpy().T
+        width, height = np.exp(width), np.exp(height)
+        sides_px = np.maximum(width, height) * FOCAL_LENGTH * classes.shape[2]
+        shows = is_drawn & (np.abs(angle) - width / 2 < edge)
+        rows += [(number, *pair) for pair in zip(objects.identity[0, shows, 0].tolist(), sides_px[shows], strict=True)]
+    return Video(frames, np.array(rows).reshape(-1, 3))
+
+
+if __name__ == "__main__":
+    name, maps, result = sys.argv[1:]
+    with np.load(maps) as given:
+        np.savez(result, **video_of(vidgen.Model.load(name, threads=1), given["classes"], float(given["fps"]))._asdict())

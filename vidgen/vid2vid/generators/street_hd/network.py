@@ -113,18 +113,18 @@ class StreetNetwork(nn.Module):
         """Draw the background and the objects of one frame of N videos."""
         size = surfaces.shape[1], surfaces.shape[2]
         frame_height, camera = size[0] / size[1], sight.camera
-        coarse = grids.nearest(surfaces, grids.working_size(size))
-        shares = grids.class_shares(coarse, CELL_PX // 2, len(Surface))
+        shares = _shares_of(surfaces)
         with without_autocast(shares):
             scenery = perception.scenery_of(sight.memory, chances, size[1])
             colors, surfaces = fast.background_of(self.textures, surfaces, background.layout_of(scenery, shares, size[0]))
 
             # The flow follows from the depth at which the background is drawn.
-            coarse = coarse[:, ::2, ::2]
+            coarse = grids.nearest(surfaces, grids.working_size(size))[:, ::2, ::2]
             of_poles = grids.resized(sight.log_nearest, shares.shape[2:]).exp()[:, 0]
             disparity = background.disparity_of(coarse, scenery, of_poles, frame_height)
             coarse_flow = camera.flow(*grids.positions(disparity, frame_height), disparity) * (coarse[:, None] != Surface.HOOD)
 
+        shares = _shares_of(surfaces)  # now with the gaps between leaves, whose sky is as bright as any other
         shading = decoder.with_round_poles(self.shader(shares, disparity[:, None]), outlines.pole_light(shares))
         drawn = fast.shaded(colors, surfaces, shading)
         sheet = self._sheet(sight, cast, chances, size)
@@ -151,11 +151,16 @@ class StreetNetwork(nn.Module):
     def places(self, picture: Picture, sight: Sight, cast: Cast, chances: Tensor) -> Tensor:
         """Show the places of a picture's background and objects as checkerboards."""
         surfaces, size = picture.surfaces, (picture.surfaces.shape[1], picture.surfaces.shape[2])
-        shares = grids.class_shares(grids.nearest(surfaces, grids.working_size(size)), CELL_PX // 2, len(Surface))
-        layout = background.layout_of(perception.scenery_of(sight.memory, chances, size[1]), shares, size[0])
+        layout = background.layout_of(perception.scenery_of(sight.memory, chances, size[1]), _shares_of(surfaces), size[0])
         image = background.places_of(surfaces, layout).as_colors().transpose(0, 1)
         return layers.draw(None, self._sheet(sight, cast, chances, size), surfaces, image, picture.flow).image
 
     def _sheet(self, sight: Sight, cast: Cast, chances: Tensor, size: tuple[int, int]) -> Sheet:
         sheet: Sheet = self.foreground(cast, sight, chances.view(-1, 3)[:, :2], size)
         return sheet
+
+
+def _shares_of(surfaces: Tensor) -> Tensor:
+    """Return the share of each surface at half the working size."""
+    coarse = grids.nearest(surfaces, grids.working_size((surfaces.shape[1], surfaces.shape[2])))
+    return grids.class_shares(coarse, CELL_PX // 2, len(Surface))

@@ -44,4 +44,4 @@ def _was_in_view(flow: np.ndarray) -> np.ndarray:
     """Find the cells [T,h,w] whose center was in the frame before. The others have no change along the flow."""
     rows, columns = flow.shape[1:3]
     origins = np.indices((columns, rows)).T + 0.5 + flow / CELL
-    return ((origins > 0) & (origins < (columns, rows))).all(axis=-1)
+    return np.asarray(((origins > 0) & (origins < (columns, rows))).all(axis=-1))

@@ -87,6 +87,15 @@ def test_a_standing_camera_keeps_its_picture(model):
     assert np.abs(last - first).mean() < 2
 
 
+def test_bf16_draws_the_same_street(model):
+    """Processors with instructions for bf16 use it by default."""
+    maps, rounded = [scene.labels for scene in drive(8)], vidgen.load("street-hd", device="cpu", precision="bf16")
+    frames, exact = (drawn(one, *maps, look_ahead_seconds=0) for one in (rounded, model))
+    assert np.abs(frames - exact).mean() < 4
+    session = rounded.session(SIZE, table=TABLE)
+    assert np.abs([session.step(labels) for labels in maps] - exact).mean() < 4
+
+
 def test_a_cut_is_drawn_anew(model):
     (elsewhere,) = Drive(seed=7, road="highway", size=SIZE).frames(1)
     _, mask = last_flow_and_mask(model, drive(5)[0].labels, elsewhere.labels)

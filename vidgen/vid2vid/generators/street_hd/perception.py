@@ -95,10 +95,10 @@ def perceive(
     carries_places: bool = True,
 ) -> Sight:
     """Read one frame of N videos. `StreetNetwork.forward` explains the arguments."""
-    now = outlines(labels.cells)
-    before, summary = memory["outlines"].split([NUM_OUTLINE_CHANNELS, NUM_RECALLED], dim=1)
-    before = torch.where(grids.per_video(is_first, now), now, before)
-    with without_autocast(now):
+    with without_autocast(labels.cells):
+        now = outlines(labels.cells)
+        before, summary = memory["outlines"].split([NUM_OUTLINE_CHANNELS, NUM_RECALLED], dim=1)
+        before = torch.where(grids.per_video(is_first, now), now, before)
         expected = recalled(summary, camera_of(memory), is_first, frame_height)
     geometry: Geometry = network(labels, now - before, expected, frame_height)
 

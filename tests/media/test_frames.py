@@ -12,6 +12,7 @@ import numpy as np
 import pytest
 
 from tests import media_clips
+from tests.folder_layouts import STILLS
 from vidgen import durable
 from vidgen.errors import InputError, OutputError
 from vidgen.media import color, frames, images
@@ -62,6 +63,14 @@ def test_missing_numbers_are_warned_about(tmp_path, caplog):
     write_images(tmp_path, ["f1.png", "f2.png", "f3.png", "f5.png"])
     frames.open_source(tmp_path)
     assert "f3.png is followed by f5.png" in caplog.text
+
+
+@pytest.mark.parametrize("darkening", [1, 8])
+def test_numbered_stills_may_have_gaps(darkening, tmp_path, caplog):
+    for number, still in zip((2, 5, 6, 7, 12, 13), STILLS, strict=True):
+        images.write_png(tmp_path / f"{number}.png", still // darkening)
+    assert frames.open_source(tmp_path).count() == 6
+    assert not caplog.text
 
 
 @pytest.mark.parametrize(

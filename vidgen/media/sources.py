@@ -15,16 +15,20 @@ from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 
+import cv2
 import numpy as np
 
 from vidgen import durable
 from vidgen.errors import DamagedVideoError, InputError, LossyLabelsError
+from vidgen.imaging.cuts import are_unrelated
 from vidgen.media import images, label_arrays, paths, tracks, video
 from vidgen.media.color import SRGB, Color
 from vidgen.media.conversion import log_once
 from vidgen.media.video import FrameKind
 
 log = logging.getLogger(__name__)
+
+_NUM_NEIGHBORS = 3
 
 FOLDER_FRAME_RATE = Fraction(25)
 """Default frames per second for folders of images."""
@@ -147,8 +151,7 @@ class ImageSource(_FileSource):
     """Image files as the frames of a clip, in the given order."""
 
     def __init__(self, name: str, files: Sequence[Path], kind: FrameKind, cut: paths.Cut, frame_rate: Fraction) -> None:
-        gap = paths.numbering_gap(files)
-        if gap:
+        if (gap := paths.numbering_gap(files)) and (kind == "labels" or not _are_stills(files)):
             log.warning("%s: the file numbering has a gap: %s", name, gap)
         times = np.arange(len(files), dtype=np.int64)
         first, last = cut_range(name, times, 1 / frame_rate, cut)
@@ -193,6 +196,22 @@ class ImageSource(_FileSource):
                 "or train with data.pairs=stills",
             )
         return Frame(pixels, index, paths.display(path), palette=palette)
+
+
+def _are_stills(files: Sequence[Path]) -> bool:
+    """Whether most neighbors among a few images show different things. Their numbers then count no frames."""
+
+    def at_full_contrast(file: Path) -> np.ndarray:  # dark photos differ by few levels
+        pixels = images.read_image(file)
+        return cv2.normalize(pixels, pixels.copy(), 0, 255, cv2.NORM_MINMAX)
+
+    starts = range(0, len(files) - 1, math.ceil(len(files) / _NUM_NEIGHBORS))
+    try:
+        neighbors = (map(at_full_contrast, files[start : start + 2]) for start in starts)
+        differ = [first.shape != second.shape or are_unrelated(first, second) for first, second in neighbors]
+    except InputError:
+        return False
+    return 2 * sum(differ) > len(differ)
 
 
 class ArraySource(FrameSource):

@@ -61,6 +61,16 @@ def test_one_wrong_clip_in_four_is_named(share, monkeypatch):
     assert "in/2 and out/2, from frame 0 on" in doubt
 
 
+def test_a_mostly_blank_clip_is_doubted_only_if_the_other_clips_share_edges(caplog):
+    scenes = [panning(3, seed=seed) for seed in range(4)]
+    inputs = [*map(gray, scenes[:3]), poses(3)]
+    (doubt,) = check_pairs([clip(*pair, str(index)) for index, pair in enumerate(zip(inputs, scenes, strict=True))])
+    assert "in/3 and out/3" in doubt
+    with caplog.at_level("INFO"):
+        assert check_pairs([clip(poses(3), scene) for scene in scenes]) == []
+    assert "too few edges to check" in caplog.text
+
+
 def test_frames_before_a_gap_are_not_blamed_in_a_fast_pan_over_a_repetitive_texture():
     texture = cv2.resize(
         np.random.default_rng(0).integers(30, 226, (12, 32, 3), np.uint8), None, fx=8, fy=8, interpolation=cv2.INTER_CUBIC

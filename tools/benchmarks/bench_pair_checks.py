@@ -34,7 +34,7 @@ from vidgen.media.images import write_png
 from vidgen.media.sources import ArraySource
 
 NUM_FRAMES, NUM_SPARE_FRAMES = 24, 12
-_NUM_FILES = 50
+_NUM_FILES, _NUM_SHOT_FRAMES = 50, 4
 
 
 def read_clips(data: Path, part: str) -> dict[str, np.ndarray]:
@@ -102,6 +102,22 @@ def count_reports(clips: dict[str, np.ndarray], *, is_verbose: bool) -> None:
         print(f"| {fault} | {count['pairs']} | {count['warned']} | {count['right']} | {count['one_scene']} |")
 
 
+def count_wrong_clips(clips: dict[str, np.ndarray]) -> None:
+    """Print how often a clip with a wrong target is named among three sound ones, and how often it is named with its own."""
+    counts: Counter[str] = Counter()
+    shots = [clip[:_NUM_SHOT_FRAMES] for clip in clips.values()]
+    for change, number in itertools.product(CHANGES, range(len(shots))):
+        own, wrong, *others = (shots[(number + step) % len(shots)] for step in range(5))
+        for case, target in (("wrong", wrong), ("sound", own)):
+            pairs = [_pair("odd", change(own), target), *(_pair("other", change(shot), shot) for shot in others)]
+            counts[case] += any("odd" in doubt for doubt in check_pairs(pairs))
+    print(f"one clip in four is named: {counts['wrong']} wrong and {counts['sound']} sound ones of {len(CHANGES) * len(shots)}")
+
+
+def _pair(name: str, given: np.ndarray, target: np.ndarray) -> Sequence:
+    return Sequence(name, ArraySource(target, name=name), {"input": ArraySource(given, name=name)}, 0, len(given))
+
+
 def time_survey(data: Path, num_frames: int) -> None:
     """Print the CPU seconds and the peak memory for PNG files of 854x480, whose target drops a frame after two thirds."""
     with tempfile.TemporaryDirectory() as temporary:
@@ -135,4 +151,6 @@ if __name__ == "__main__":
     if options.frames:
         time_survey(options.data, options.frames)
     else:
-        count_reports(read_clips(options.data, options.clips), is_verbose=options.verbose)
+        real_clips = read_clips(options.data, options.clips)
+        count_reports(real_clips, is_verbose=options.verbose)
+        count_wrong_clips(real_clips)

@@ -36,7 +36,7 @@ _PERFECT_MISFIT = 0.01
 """The cost of an offset is the logarithm of 1 - fit, plus this. So a small gain counts more if the frames are nearly equal."""
 _OFFSET_COST, _CHANGE_COST = 0.05, 1.0
 """The further costs of each frame that has an offset, and of each change of the offset."""
-_STRONG_FIT = 0.4
+STRONG_FIT = 0.4
 """If no pair of a clip fits better, as between a matte and its footage, single frames say too little."""
 _CLEAR_GAIN = 0.05
 """By how much the fit must rise for a displacement to count."""
@@ -76,18 +76,21 @@ def input_of(clip: Clip) -> FrameSource:
     return source
 
 
-def find_misalignment(clip: Clip, *, num_windows: int | None, num_registered: int, step: Callable[[], None]) -> Misalignment | None:
+def find_misalignment(
+    clip: Clip, *, num_windows: int | None, num_registered: int, needs_common_edges: bool, step: Callable[[], None]
+) -> Misalignment | None:
     """Compare the two sides of a clip.
 
     Args:
         num_windows: how many places to compare at first; None compares every pair.
         num_registered: how many pairs to test for a shift or zoom.
+        needs_common_edges: whether a mostly blank clip must fit its partner too. Otherwise it may be a drawing or a matte.
         step: called for each pair that is compared.
 
     Raises:
         InputError: a frame cannot be read.
     """
-    in_time = _first_fault_in_time(clip, num_windows, step)
+    in_time = _first_fault_in_time(clip, num_windows, needs_common_edges, step)
     in_space = _first_displacement(clip, num_registered)
     if in_time is None:
         return in_space and _examined(clip, in_space)
@@ -110,7 +113,9 @@ def _frame(source: FrameSource, index: int) -> np.ndarray:
 # --- in time ----------------------------------------------------------------------------------------------------------------
 
 
-def _first_fault_in_time(clip: Clip, num_windows: int | None, step: Callable[[], None]) -> Misalignment | None:
+def _first_fault_in_time(
+    clip: Clip, num_windows: int | None, needs_common_edges: bool, step: Callable[[], None]
+) -> Misalignment | None:
     fits: dict[int, _Fits] = {}
 
     def compare(frames: range, reach: int) -> None:
@@ -127,7 +132,7 @@ def _first_fault_in_time(clip: Clip, num_windows: int | None, step: Callable[[],
     else:
         for number in range(1, num_windows + 1):  # a fault usually lasts to the end, which may fade out
             compare_window(clip.first + int(clip.num_frames * (number - 0.1) / num_windows))
-    while fault := _first_fault(clip, dict(sorted(fits.items()))):
+    while fault := _first_fault(clip, dict(sorted(fits.items())), needs_common_edges):
         compared_before = max((index for index in fits if index < fault.first), default=clip.first - 1)
         if compared_before == fault.first - 1:
             break
@@ -148,14 +153,16 @@ def _fits_of(clip: Clip, frames: range, reach: int) -> Iterator[_Fits]:
         yield _Fits(by_offset, is_mostly_blank(frame.pixels) or partner is None or partner[1])
 
 
-def _first_fault(clip: Clip, fits: dict[int, _Fits]) -> Misalignment | None:
+def _first_fault(clip: Clip, fits: dict[int, _Fits], needs_common_edges: bool) -> Misalignment | None:
     """Return the first stretch of the compared frames that have an offset, or no partner."""
     frames, table = list(fits), np.stack([found.by_offset for found in fits.values()])
     offsets = _best_offsets(table)
     on_path = table[np.arange(len(table)), offsets + table.shape[1] // 2]
     is_telling = ~np.array([found.is_blank for found in fits.values()]) & ~np.isnan(on_path)
     is_unmatched = is_telling & (on_path < LEAST_FIT)
-    if is_telling.any() and on_path[is_telling].max() < _STRONG_FIT:
+    if needs_common_edges and not is_telling.any() and np.nanmedian(on_path) < LEAST_FIT:
+        return Misalignment(frames[0], None)
+    if is_telling.any() and on_path[is_telling].max() < STRONG_FIT:
         if not _is_related(clip, on_path[is_telling]):
             return Misalignment(frames[0], None)
         is_unmatched[:] = False

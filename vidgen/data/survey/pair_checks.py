@@ -11,8 +11,8 @@ import numpy as np
 
 from vidgen import progress
 from vidgen.data.sequences import Sequence as Clip
-from vidgen.data.survey.alignment import LEAST_MOVE_PIXELS, WINDOW_FRAMES, Misalignment, find_misalignment, input_of
-from vidgen.data.survey.scenes import signature
+from vidgen.data.survey.alignment import LEAST_MOVE_PIXELS, STRONG_FIT, WINDOW_FRAMES, Misalignment, find_misalignment, input_of
+from vidgen.data.survey.scenes import LEAST_FIT, signature
 from vidgen.errors import InputError
 from vidgen.imaging.motion import reduced
 from vidgen.imaging.registration import Displacement
@@ -52,7 +52,11 @@ def check_pairs(clips: Sequence[Clip], *, is_thorough: bool = False) -> list[str
     if all(np.array_equal(*_pair(*sample)) for sample in samples) and all(map(_is_unchanged, clips)):
         raise InputError(f"{input_of(clips[0]).name}: has the same pixels as {clips[0].target.name}, so there is nothing to learn")
 
-    doubts = list(itertools.islice(_misalignments(clips, is_thorough), _MOST_DESCRIBED))
+    usual_fit = np.median([_fit(*_pair(*sample)) for sample in samples])
+    misalignments = _misalignments(clips, is_thorough, needs_common_edges=bool(usual_fit >= STRONG_FIT))
+    doubts = list(itertools.islice(misalignments, _MOST_DESCRIBED))
+    if usual_fit < LEAST_FIT and not doubts:
+        log.info("the two sides share too few edges to check their alignment; 'vidgen data preview' shows them side by side")
     if len(doubts) == _MOST_DESCRIBED:
         doubts.append(f"more pairs may be misaligned; the check ended after these {_MOST_DESCRIBED}")
     doubts += _differing_rates(clips)
@@ -66,6 +70,10 @@ def _pair(clip: Clip, index: int) -> tuple[np.ndarray, np.ndarray]:
     return given.pixels, target.pixels
 
 
+def _fit(given: np.ndarray, target: np.ndarray) -> float:
+    return float(signature(given) @ signature(target))
+
+
 def _is_unchanged(clip: Clip) -> bool:
     pairs = (pair.values() for pair in clip.frames())
     return all(np.array_equal(first.pixels, second.pixels) for first, second in pairs)
@@ -77,7 +85,7 @@ def _only_loses_color(given: np.ndarray, target: np.ndarray) -> bool:
     if np.ptp(given, axis=2).max() <= _GRAY_LEVELS or np.ptp(target, axis=2).max() > _GRAY_LEVELS:
         return False
     is_matte = np.mean((target < _EXTREME_LEVELS) | (target > 255 - _EXTREME_LEVELS)) > _MOST_EXTREMES
-    return bool(not is_matte and signature(given) @ signature(target) >= _SAME_EDGES)
+    return not is_matte and _fit(given, target) >= _SAME_EDGES
 
 
 def _differing_rates(clips: Sequence[Clip]) -> Iterator[str]:
@@ -89,7 +97,7 @@ def _differing_rates(clips: Sequence[Clip]) -> Iterator[str]:
             return
 
 
-def _misalignments(clips: Sequence[Clip], is_thorough: bool) -> Iterator[str]:
+def _misalignments(clips: Sequence[Clip], is_thorough: bool, *, needs_common_edges: bool) -> Iterator[str]:
     """Describe the first fault of each clip. The time that this takes is limited by sampling, unless it is to be thorough."""
     num_pairs = sum(clip.num_frames for clip in clips)
     num_pixels = sum(clip.num_frames * math.prod(clip.target.size) for clip in clips)
@@ -110,6 +118,7 @@ def _misalignments(clips: Sequence[Clip], is_thorough: bool) -> Iterator[str]:
                 clip,
                 num_windows=num_windows,
                 num_registered=in_each if number in registered else 0,
+                needs_common_edges=needs_common_edges,
                 step=lambda: update(min(total, next(num_done))),
             )
             if fault is not None:

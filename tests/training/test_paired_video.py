@@ -127,6 +127,10 @@ def test_the_command_says_what_it_translates_and_warns_of_an_offset(tmp_path, ca
     planned = capsys.readouterr()
     assert "early into late" in planned.out
     assert "the target is 1 frame behind the input" in planned.err
+    assert "steps of 1 frame of" in planned.out
+    assert "and 1 more to judge the result" in planned.out
+    (warning,) = vidgen.train("early", target="late", sets=SMALL, dry_run=True)["warnings"]
+    assert "the target is 1 frame behind the input" in warning
     assert cli.main(["train", "early", "--target", "late", "--steps", "1", *sets]) == 0
     assert "on 1 held-out pair, the result has a PSNR of" in capsys.readouterr().out
 

@@ -788,7 +788,7 @@ def test_a_dry_run_is_short_and_allocates_no_network(config: Path, tmp_path: Pat
     (size,) = (int(line.split()[1]) for line in shown if line.split()[0] == "generator")
     assert size > 10**10
     assert any("8 steps of 6 frames of 48x32" in line for line in shown)
-    assert not any(line.startswith("seconds") for line in shown), "it is not tried how fast that would be"
+    assert not any(line.startswith("time") for line in shown), "it is not tried how fast that would be"
 
 
 def test_a_label_outside_the_table_names_the_file_the_value_and_the_range(quick_config: Path, tmp_path: Path) -> None:

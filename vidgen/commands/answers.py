@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -11,8 +12,6 @@ from vidgen.progress import duration
 from vidgen.system.platforms import quoted
 
 _MAX_RUNS = 10
-_LISTED_APART = ("stages", "reasons", "warnings")
-"""Of a dry run; the last two are logged."""
 _DOUBTS = {"lost": "probably lost or out of view", "overlooked": "not found on every person or vehicle"}
 
 
@@ -87,12 +86,20 @@ def _comparison(scores: Mapping[str, Any]) -> list[str]:
 
 
 def plan(result: Mapping[str, Any]) -> str:
-    """The requirements of a training, with a line for each value and each stage."""
-    stages = [
-        f"  {row['steps']} steps of {row['clip']}: {row['stage']} ({row['activations_mb']} MB of activations)"
-        for row in result["stages"]
-    ]
-    return "\n".join([summarize({name: value for name, value in result.items() if name not in _LISTED_APART}), *stages])
+    """Describe what a training would take. Its reasons and warnings have been logged."""
+    held_out = f", and {result['held_out_frames']} more to judge the result" if result.get("held_out_frames") else ""
+    values = {
+        "translates": result.get("translates"),
+        "frames": f"{result['frames']} to learn from{held_out}",
+        "runtime": result["runtime"],
+        "parameters": {part: count for part, count in result["parameters"].items() if count},
+        "memory": f"{result['memory_mb']} MB for the networks, besides the frames and PyTorch itself",
+        "time": f"about {result['time']} on this machine" if "time" in result else None,
+        "steps": result.get("steps", sum(row["steps"] for row in result["stages"])),
+    }
+    alike = itertools.groupby(result["stages"], key=lambda row: f"{row['clip']}: {row['stage']}")
+    stages = [f"  {sum(row['steps'] for row in rows)} steps of {kind}" for kind, rows in alike]
+    return "\n".join([summarize(values), *stages])
 
 
 def summarize(result: Mapping[str, Any], indent: int = 0) -> str:

@@ -6,6 +6,7 @@ import logging
 from dataclasses import replace
 from typing import Any
 
+from vidgen.data.paired_clips import PairedClips
 from vidgen.data.survey.layout import describe_pair
 from vidgen.progress import duration
 from vidgen.training.estimate import available_megabytes, estimate
@@ -17,12 +18,14 @@ log = logging.getLogger(__name__)
 
 
 def requirements(planned: Plan, prepared: Prepared) -> dict[str, Any]:
-    """Return the sizes, memory and time of a training, with the reasons and warnings of its plan."""
+    """Return the sizes, memory and time of a training, with the reasons for its plan, and all warnings about its data."""
     settings = prepared.settings
     needs = estimate(settings, prepared.translator, prepared.stages, prepared.clips, prepared.runtime)
-    if settings.data.paired_video is not None:
+    if isinstance(prepared.clips, PairedClips):
         needs["translates"] = describe_pair(settings.data)
-    return {**needs, **_time_of(prepared, needs["memory_mb"]), "reasons": list(planned.reasons), "warnings": list(planned.warnings)}
+        needs["held_out_frames"] = sum(clip.num_frames for clip in prepared.clips.held_out)
+    remarks = {"reasons": list(planned.reasons), "warnings": [*planned.warnings, *prepared.doubts]}
+    return needs | _time_of(prepared, needs["memory_mb"]) | remarks
 
 
 def _time_of(prepared: Prepared, megabytes: int) -> dict[str, Any]:

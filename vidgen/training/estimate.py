@@ -41,11 +41,12 @@ def estimate(
         )
         activations = _activation_bytes(translator, stage, batch, runtime)
         peak = max(peak, activations)
+        _, num_frames, _, height, width = batch.target.shape
         rows.append(
             {
                 "stage": stage.name,
                 "steps": stage.num_steps,
-                "clip": f"{batch.target.shape[1]} frames of {batch.target.shape[4]}x{batch.target.shape[3]}",
+                "clip": f"{num_frames} frame{'s' * (num_frames > 1)} of {width}x{height}",
                 "frames_per_update": stage.window_frames,
                 "activations_mb": round(activations / 2**20),
             }

@@ -57,6 +57,7 @@ class Prepared:
         settings: those of the plan, with the numbers that the model takes from the data.
         translator: for a dry run, without values.
         flow: the engine of the reference flow, if the model needs one.
+        doubts: what the check of paired video found, a line each.
     """
 
     settings: RunSettings
@@ -67,6 +68,7 @@ class Prepared:
     flow: Engine | None
     clips: Clips
     stages: tuple[Stage, ...]
+    doubts: tuple[str, ...] = ()
 
     @property
     def networks(self) -> Networks:
@@ -115,8 +117,9 @@ def prepare(planned: Plan, folder: Folder, runtime: Runtime, *, dry_run: bool) -
     """
     with preflight.reporting_all(planned.settings):
         settings, sequences, table = _open_data(planned.settings)
+        doubts: tuple[str, ...] = ()
         if planned.is_new:
-            _announce(planned, sequences, table)
+            doubts = _announce_and_check(planned, sequences, table)
         elif table and folder.has_checkpoint and getattr(settings.model, "num_labels", 0) not in (0, table.num_classes):
             check_same_classes(read_card(folder.path)[0].table, table, folder.path)
         size = _size_of(settings, sequences, table)
@@ -128,7 +131,7 @@ def prepare(planned: Plan, folder: Folder, runtime: Runtime, *, dry_run: bool) -
     clips = _training_clips(settings, sequences, table, size, translator.size_multiple, flow, dry_run=dry_run)
     stages = run.stages(settings, clips)
     clips.check(stages, translator.num_primer_frames)
-    return Prepared(settings, runtime, table, loaded, translator, flow, clips, stages)
+    return Prepared(settings, runtime, table, loaded, translator, flow, clips, stages, doubts)
 
 
 def build(settings: RunSettings, loaded: pretrained.Loaded, runtime: Runtime) -> Translator[Any]:
@@ -153,18 +156,20 @@ def _size_of(settings: RunSettings, sequences: list[ClipSequence], table: LabelT
     return Clips(settings.data, sequences, table, seed=settings.train.seed, size_multiple=1, flow=None).size
 
 
-def _announce(planned: Plan, sequences: Sequence[ClipSequence], table: LabelTable | None) -> None:
-    """Log the plan's reasons and warnings, and the doubts about the clips that its final settings select."""
+def _announce_and_check(planned: Plan, sequences: Sequence[ClipSequence], table: LabelTable | None) -> tuple[str, ...]:
+    """Log the plan's reasons and warnings. Log and return the doubts about the pairs that its final settings select."""
     if parallel.rank() != 0:
-        return
+        return ()
     for reason in planned.reasons:
         log.info("%s", reason)
     for warning in planned.warnings:
         log.warning("%s", warning)
     if not planned.reasons:  # a survey has recognized the table otherwise
         preflight.check_label_table(planned.settings, sequences, table)
-    for doubt in check_pairs(sequences) if checks_pairs(planned.settings) else ():
+    doubts = tuple(check_pairs(sequences)) if checks_pairs(planned.settings) else ()
+    for doubt in doubts:
         log.warning("%s", doubt)
+    return doubts
 
 
 def _training_clips(

@@ -96,7 +96,11 @@ class Recipe:
 
     def reasons(self, settings: RunSettings) -> tuple[str, ...]:
         """What was chosen and why, one line each, for the final `settings` of the run."""
-        sides = "mirrored too" if settings.data.flip else "never mirrored, since left and right differ in a clip"
+        sides = (
+            "also from mirrored frames"
+            if settings.data.flip
+            else "never from mirrored frames, since left and right differ in a clip"
+        )
         size = f"{settings.data.width}x{settings.data.height}" if settings.data.width else "the full size"
         if (reduced := settings.model.learning_size()) is not None:
             kept = f"it keeps the input's detail, and enlarges only its changes; {REDUCES_FRAMES}=false learns at the full size"

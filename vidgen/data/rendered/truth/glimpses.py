@@ -200,7 +200,7 @@ class _Moment:
     def glimpse(self) -> Glimpse:
         """Draw all frames, and measure those after the first."""
         props = Props(self._place, self._scene.route.layout.curb_m * self._stretch[0], self._random)
-        fixtures = [*props.signposts(), *props.yards()]
+        fixtures = [*props.signposts(), *props.masts(), *props.yards()]
         scenery = join([self._scenery, *props.scenery(), *(solid for solid, _ in fixtures)])
         everyone = [*self._traffic(), *props.actors(), *(actor for _, belonging in fixtures for actor in belonging)]
         everyone = [actor for actor in everyone if not self._is_in_the_way(actor)]

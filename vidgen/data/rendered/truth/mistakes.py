@@ -6,6 +6,7 @@ that change in every frame. A network that is to see through them must have met 
     objects      a part of one, or all of it, takes another class or is missed
     blobs        a place takes another class, from a speck to a billboard
     fences       show fragments of what stands behind them, or cover more of it than they should
+    crowns       show patches of houses or of the sky, which come and go
     poles        break up, and swell
     the hood     has no class of its own, and is covered with scraps
     outlines     are rounded, and tremble
@@ -30,7 +31,7 @@ def _ids(*names: str) -> list[int]:
     return [TABLE.names.index(name) for name in names]
 
 
-_UNLABELED, _POLE, _FENCE, _RIDER, _BICYCLE = _ids("unlabeled", "pole", "fence", "rider", "bicycle")
+_UNLABELED, _POLE, _FENCE, _VEGETATION, _RIDER, _BICYCLE = _ids("unlabeled", "pole", "fence", "vegetation", "rider", "bicycle")
 _MISSED = -1
 """In place of a class: the object takes that of the scenery behind it."""
 _MISTAKEN_FOR = {
@@ -42,6 +43,7 @@ _BLOB_CLASSES = _ids(
     *("building", "vegetation", "wall", "fence", "terrain", "sidewalk", "unlabeled", "unlabeled", "unlabeled", "pole"),
     *("traffic sign", "traffic sign", "traffic light", "person", "bicycle", "car", "truck", "bus"),
 )
+_BEHIND_CROWNS = _ids("building", "building", "sky")
 _HOOD_CLASSES = _ids("car", "car", "fence", "wall", "building", "terrain", "sidewalk", "traffic sign", "person", "unlabeled")
 _MERGED = [_ids("traffic light", "traffic sign"), _ids("truck", "car"), _ids("bus", "car"), _ids("terrain", "vegetation")]
 """A table may have only the second class of each pair."""
@@ -49,6 +51,8 @@ _MERGED = [_ids("traffic light", "traffic sign"), _ids("truck", "car"), _ids("bu
 _OBJECT_SHARE = 0.5
 """Of the objects that get a mistake, in the glimpses of the worst segmenter."""
 _NUM_BLOBS = 9
+_NUM_GAPS = 30
+"""In a frame that shows nothing but trees."""
 _BLOB_RADII_PX = (1.5, 35.0)
 _USUAL_FRAMES = 3
 """How long a mistake lasts on average."""
@@ -87,7 +91,8 @@ class Mistakes:
         if self._is_rounded:
             labels = np.stack(list(map(_rounded, labels)))
         for _ in range(self._random.poisson(_NUM_BLOBS * self._severity)):
-            self._add_blob(labels, noise)
+            self._add_blob(labels, noise, self._blob_spell(), self._near_the_horizon())
+        self._open_crowns(labels, noise)
         if self._random.random() < _HOOD_SHARE:
             self._add_hood(labels, noise)
         if self._has_coarse_table:
@@ -151,15 +156,26 @@ class Mistakes:
             one[is_missed] = beside[is_missed]
             one[cv2.dilate(is_pole.view(np.uint8), np.ones((1, 3), np.uint8)).view(bool) & (field < 1 - level)] = _POLE
 
-    def _add_blob(self, labels: np.ndarray, noise: np.ndarray) -> None:
-        """Give a wrong class to one class around a place, which travels with the street."""
-        random, (height, width) = self._random, self._size
+    def _open_crowns(self, labels: np.ndarray, noise: np.ndarray) -> None:
+        """Put gaps into trees. Their number grows with the share of the frame that trees cover."""
+        for _ in range(self._random.poisson(_NUM_GAPS * self._severity)):
+            spell, center_px = self._spell(_BEHIND_CROWNS), self._random.uniform(0, self._size[::-1])
+            if self._glimpse.labels[spell.frames.start][self._pixel(center_px)] == _VEGETATION:
+                self._add_blob(labels, noise, spell, center_px)
+
+    def _blob_spell(self) -> _Spell:
         spell = self._spell(_BLOB_CLASSES)
-        if spell.label == _UNLABELED and random.random() < 0.7:  # bins, boxes and benches stay
-            spell = spell._replace(frames=range(len(labels)))
+        stays = spell.label == _UNLABELED and self._random.random() < 0.7  # as bins, boxes and benches do
+        return spell._replace(frames=range(len(self._glimpse.labels))) if stays else spell
+
+    def _near_the_horizon(self) -> np.ndarray:
+        height, width = self._size
         horizon_px = height / 2 + width * self._glimpse.camera[0, 1]
-        center_px = np.array([random.uniform(0, width), random.normal(horizon_px - 10, height / 6)])
-        radii_px = np.exp(random.uniform(*np.log(_BLOB_RADII_PX)) + random.normal(0, 0.4, 2))
+        return np.array([self._random.uniform(0, width), self._random.normal(horizon_px - 10, height / 6)])
+
+    def _add_blob(self, labels: np.ndarray, noise: np.ndarray, spell: _Spell, center_px: np.ndarray) -> None:
+        """Give a wrong class to one class around a place, which travels with the street."""
+        radii_px = np.exp(self._random.uniform(*np.log(_BLOB_RADII_PX)) + self._random.normal(0, 0.4, 2))
         host = self._glimpse.labels[spell.frames.start][self._pixel(center_px)]
         for time in spell.frames:
             window, is_inside = self._ragged_ellipse(center_px, radii_px, noise[time])

@@ -1,4 +1,4 @@
-"""What real streets have and generated roads lack: large trees, houses across the way, islands, stacks of signs and crowds.
+"""What real streets have and generated roads lack: large trees, houses across the way, islands, masts, stacks of signs and crowds.
 
 A network that has only seen tidy corridors takes every wall for one that runs along the road. So each glimpse gets a random
 choice of these, which need not make sense as a town.
@@ -73,6 +73,27 @@ class Props:
                 top_m += np.ptp(model.corners_m[..., 1]) + random.uniform(-0.02, 0.1)
             yield _pole(top_m - 0.2, random.uniform(0.035, 0.08)).at(pose), plates
 
+    def masts(self) -> Iterator[tuple[Solid, list[Actor]]]:
+        """Yield poles that bend over the road, each with the lamp or the traffic light at its end."""
+        random = self._random
+        for _ in range(random.poisson(2.5)):
+            side, has_light = random.choice([-1, 1]), random.random() < 0.4
+            aside_m = side * (self._curb_m + random.uniform(0, 2))
+            pose = self._place(random.uniform(8, 70), aside_m, (side > 0) * math.pi + random.normal(0, 0.3))
+            radius_m, height_m = random.uniform(0.04, 0.11), random.uniform(3.5, 5 if has_light else 9)
+            bend_m, turn = np.exp(random.uniform(-1.5, 1.2)), random.uniform(1.3 if has_light else 0.4, math.pi / 2)
+            mast, (x_m, up_m) = _mast(height_m, bend_m, turn, reach_m=random.uniform(0.3, 5), radius_m=radius_m)
+            if has_light:
+                below_end_m = pose.place(np.array([[x_m, 0.5 - up_m, 0]]))[0]
+                yield (
+                    mast.at(pose),
+                    [Actor("traffic light", Rigid(actors.plate("traffic light", random)), Pose(below_end_m, pose.heading))],
+                )
+            else:
+                half_m = random.uniform(0.1, 0.45)
+                lamp = box("pole", (x_m - half_m, x_m + half_m), (up_m - half_m / 3, up_m + half_m / 3), (-0.15, 0.15))
+                yield join([mast, lamp]).at(pose), []
+
     def yards(self) -> Iterator[tuple[Solid, list[Actor]]]:
         """Yield fences, walls and hedges, each with the vehicles that are parked behind it."""
         random = self._random
@@ -145,3 +166,18 @@ class Props:
 
 def _pole(height_m: float, radius_m: float) -> Solid:
     return box("pole", (-radius_m, radius_m), (0, height_m), (-radius_m, radius_m))
+
+
+def _mast(height_m: float, bend_m: float, turn: float, reach_m: float, radius_m: float) -> tuple[Solid, np.ndarray]:
+    """Make a pole that rises, bends toward x with some radius, and reaches on. Also returns the x and the height of its end."""
+    angles = np.array([0, *np.linspace(0, turn, 5), turn])
+    path_m = np.column_stack([bend_m * (1 - np.cos(angles)), height_m + bend_m * np.sin(angles)])
+    path_m[0, 1] = 0
+    path_m[-1] += reach_m * np.array([np.sin(turn), np.cos(turn)])
+
+    # Each ring is tilted with the path, and the pole tapers to half its width.
+    rings_m = []
+    for (x_m, up_m), angle, taper in zip(path_m, angles, np.linspace(1, 0.5, len(angles)), strict=True):
+        across_m, _, along_m = circle(taper * radius_m, 4).T * math.sqrt(2)
+        rings_m.append(np.column_stack([x_m + across_m * np.cos(angle), across_m * np.sin(angle) - up_m, along_m]))
+    return loft("pole", rings_m), path_m[-1]

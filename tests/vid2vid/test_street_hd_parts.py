@@ -181,6 +181,14 @@ def test_an_object_is_drawn_for_good_or_not_at_all(seen, look_ahead, drawn):
     assert numbers_drawn(seen_in(seen), look_ahead) == drawn
 
 
+@pytest.mark.parametrize(("log_ratio", "drawn"), [(0.5, "2222222222"), (0.0, "1122222222")], ids=["nearer car", "no nearer"])
+def test_a_pedestrian_who_is_hidden_by_a_car_still_exists(log_ratio, drawn):
+    frames = [votes_for(("car", 0.1), *[("pedestrian", 0.11)] * (time < 4 or time > 7)) for time in range(10)]
+    for frame in frames:
+        frame.log_nearest[..., :4] += log_ratio
+    assert numbers_drawn(frames, look_ahead=6) == drawn
+
+
 def test_a_passing_car_is_drawn_until_it_has_left_the_frame():
     frames = [[("car", 0.3 + 0.015 * time)] if time < 12 else [] for time in range(20)]
     angles = [list(angles_by_identity(chosen).values()) for chosen in casts(frames, look_ahead=6)]

@@ -1,8 +1,9 @@
 """Decides which tracks are drawn, and as what. An object exists for good, or not at all.
 
-The decision may read the tracks of the next frames. An object then begins only if it is still seen in the last of them, it is drawn
-through the frames in which it is missed, and its box is smoothed in both directions. Without later frames, it begins once it has
-been seen a few times. Either way, it keeps its kind and its heading from the moment at which it is large enough to show them.
+The decision may read the tracks of the next frames. An object then begins only if it is still seen in the last of them, or hidden
+by a nearer one. It is drawn through the frames in which it is missed, and its box is smoothed in both directions. Without later
+frames, it begins once it has been seen a few times. Either way, it keeps its kind and its heading from the moment at which it is
+large enough to show them.
 
 Source: the smoother: Rauch, Tung and Striebel, "Maximum Likelihood Estimates of Linear Dynamic Systems", 1965.
 """
@@ -24,7 +25,9 @@ from vidgen.vid2vid.generators.street_hd.tracks import NUM_TRACKS, Tracks, one_f
 _PATIENCE = 3
 """Without later frames, an object must be seen so often to begin, and missed more often than this to end."""
 _SEEN_SHARE = 0.7
-"""With later frames, it must be seen in this share of them."""
+"""With later frames, it must be seen or hidden in this share of them."""
+_CLEARLY_NEARER = 1.2
+"""The ratio of disparities from which one object hides another. Below it, both tracks may follow the same object."""
 _SHOWS_KIND, _SHOWS_HEADING = 0.02, 0.04
 """Radians. An object that is lower than the first may still become another kind, and one below the second may turn around."""
 _LOYALTY = 0.5
@@ -92,7 +95,9 @@ def choose(window: Sequence[Tracks], before: Cast, is_new: Tensor, look_ahead: i
     was_drawn = last.is_drawn > 0
 
     box = _smoothed_box(later)
-    is_drawn = (now.hits > 0) & ((was_drawn & _goes_on(later, box)) | _begins(later, is_new, look_ahead))
+    is_hidden = _is_hidden(later)
+    goes_on = was_drawn & (_goes_on(later, box) | is_hidden[:, 0])
+    is_drawn = (now.hits > 0) & (goes_on | _begins(later, is_hidden, is_new, look_ahead))
     keeps_kind, keeps_heading = (was_drawn & (last.box[..., 3:].exp() > least) for least in (_SHOWS_KIND, _SHOWS_HEADING))
     is_seen = _is_seen(later)
     weights = is_seen / is_seen.sum(1, keepdim=True).clamp(min=1)
@@ -149,11 +154,21 @@ def _is_seen(tracks: Tracks) -> Tensor:
     return (tracks.hits > 0) & (tracks.misses == 0)
 
 
-def _begins(later: Tracks, is_new: Tensor, look_ahead: int) -> Tensor:
+def _is_hidden(tracks: Tracks) -> Tensor:
+    """Tell which objects are missed because their middle lies behind a nearer one."""
+    is_seen = _is_seen(tracks)
+    is_behind = is_seen.transpose(2, 3) & (tracks.disparity.transpose(2, 3) > _CLEARLY_NEARER * tracks.disparity)
+    for axis in (0, 1):
+        middle, side = tracks.box[..., axis, None], tracks.box[..., 2 + axis, None].exp()
+        is_behind = is_behind & (2 * (middle - middle.transpose(2, 3)).abs() < side.transpose(2, 3))
+    return is_behind.any(-1, keepdim=True) & (tracks.hits > 0) & ~is_seen
+
+
+def _begins(later: Tracks, is_hidden: Tensor, is_new: Tensor, look_ahead: int) -> Tensor:
     """Tell which objects will last. In the first frame of a shot, so do those that are about to leave the frame."""
     is_seen = _is_seen(later)
     hits = later.hits.amax(1)
-    lasts = is_seen[:, -1] & (hits >= max(_PATIENCE, _SEEN_SHARE * (1 + look_ahead)))
+    lasts = (is_seen | is_hidden)[:, -1] & (hits >= _PATIENCE) & (hits + is_hidden.sum(1) >= _SEEN_SHARE * (1 + look_ahead))
     leaves = (is_seen & _is_at_the_edge(later.box)).any(1) & is_seen[:, :_PATIENCE].all(1)
     is_there = (hits >= _SEEN_SHARE * is_seen.shape[1]) | leaves
     return is_seen[:, 0] & ((is_new & is_there) | lasts)

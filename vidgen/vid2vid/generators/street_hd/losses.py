@@ -46,6 +46,8 @@ Truth = Mapping[str, Tensor]
 
 _ORDER_MARGIN = 0.1
 """The logarithm of the ratio by which the scenery should be clearly nearer than an object, or clearly farther."""
+_POLE_WEIGHT = 4.0
+"""Of a cell that shows a pole. It covers little of the cell, but whatever it holds would float without it."""
 _MOTION_WEIGHTS = (2.0, 200.0, 200.0)
 """Speed, yaw and pitch count by the flow that they cause."""
 _VANISHING_WEIGHTS = (5.0, 30.0)
@@ -71,7 +73,7 @@ def geometry_losses(geometry: Geometry, motion: Tensor, truth: Truth) -> Losses:
     objects = F.avg_pool2d(truth["is_object"][:, None].float(), CELL_PX)
     vanishing_point, true_motion, _ = truth["camera"].split([2, 3, 1], dim=1)
     return {
-        "surfaces": 3 * F.cross_entropy(_by_cell(geometry.surface_logits), _by_cell(surfaces)),
+        "surfaces": 3 * _surface_loss(geometry, surfaces),
         "depth": _depth_loss(geometry, surfaces, truth),
         "order": _order_loss(geometry, surfaces, truth),
         "presence": 6 * F.binary_cross_entropy_with_logits(geometry.object_logits, objects),
@@ -93,6 +95,12 @@ def _weighted_error(found: Tensor, wanted: Tensor, weights: tuple[float, ...]) -
 
 def _mean_where(errors: Tensor, weights: Tensor) -> Tensor:
     return (errors * weights).sum() / (weights.expand_as(errors).sum() + 1e-3)
+
+
+def _surface_loss(geometry: Geometry, surfaces: Tensor) -> Tensor:
+    shares = _by_cell(surfaces)
+    weights = torch.where(shares[:, Surface.POLE] > 0, _POLE_WEIGHT, 1.0)
+    return (weights * F.cross_entropy(_by_cell(geometry.surface_logits), shares, reduction="none")).mean()
 
 
 def _depth_loss(geometry: Geometry, surfaces: Tensor, truth: Truth) -> Tensor:

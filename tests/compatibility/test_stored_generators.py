@@ -15,8 +15,12 @@ from tests.compatibility.stored_generators import EXACTLY, FORMULAS, GENERATORS,
 from tests.stored import run
 from vidgen.evaluation.report import Report
 from vidgen.media.images import read_image
+from vidgen.media.label_names import lineage
 from vidgen.networks.optional import optional_weights
 from vidgen.training.settings import load_run_config
+from vidgen.translators.settings import DataFacts
+from vidgen.vid2vid.generators.street_hd.catalog import RIDER, Group, Surface
+from vidgen.vid2vid.settings.street_hd import StreetHdSettings
 
 ARCHIVE = Path(__file__).parents[1] / "fixtures" / "stored" / "generators.tar.xz"
 pytestmark = pytest.mark.long
@@ -104,3 +108,12 @@ def test_the_plain_network_loads_a_file_that_was_saved_under_compile():
 def test_a_file_with_synchronized_norms_opens_after_it_is_saved_again():
     GENERATORS["synchronized"]().load("synchronized.safetensors").save("synchronized.safetensors", overwrite=True)
     assert len(list(vidgen.load("synchronized.safetensors", device="cpu").translate(LABELS))) == 2
+
+
+def test_a_run_of_street_hd_that_reads_riders_as_people_keeps_its_classes():
+    def following(*names):
+        return stored.following(DataFacts(len(names), 0, True, (64, 128), label_lineages=tuple(map(lineage, names)))).classes
+
+    stored = StreetHdSettings(classes=(Surface.ROAD, Group.PERSON))
+    assert following("road", "rider") == stored.classes
+    assert following("rider", "road") == (RIDER, Surface.ROAD)

@@ -10,7 +10,7 @@ from pydantic import Field
 from vidgen.errors import ConfigError
 from vidgen.translators.settings import DataFacts, Material, Weight
 from vidgen.types import Input
-from vidgen.vid2vid.generators.street_hd.catalog import RIDER, Surface, class_of
+from vidgen.vid2vid.generators.street_hd.catalog import RIDER, Group, Surface, class_of
 from vidgen.vid2vid.settings.base import BaseConfig, GeneratorSettings
 
 Steps = Annotated[int, Field(ge=0)]
@@ -68,6 +68,8 @@ class StreetHdSettings(GeneratorSettings):
             raise ConfigError(
                 "data.condition: the generator street-hd reads only label maps, whose table must have a class for the road"
             )
+        if self.classes == tuple(Group.PERSON if one == RIDER else one for one in classes):
+            return self  # a stored run that reads riders as people has to go on doing so
         return self.model_copy(update={"classes": classes})
 
     def inputs(self, config: BaseConfig) -> tuple[Input, ...]:

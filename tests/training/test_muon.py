@@ -99,3 +99,13 @@ def test_a_stored_state_goes_on_in_the_same_bits() -> None:
 def test_a_closure_is_refused() -> None:
     with pytest.raises(ValueError, match="does not support closures"):
         Muon(_network().parameters(), 1e-3, (0.5, 0.99)).step(lambda: 0.0)
+
+
+def test_stored_moments_skip_the_parameters_that_a_model_has_gained():
+    first, gained, last = (torch.nn.Parameter(torch.ones(size)) for size in (2, 3, 4))
+    before, now = torch.optim.Adam([first, last]), torch.optim.Adam([first, gained, last])
+    (first.sum() + 2 * last.sum()).backward()
+    before.step()
+    checkpoints.fill_optimizers({"generator": now}, checkpoints.optimizer_tensors({"generator": before}), [gained])
+    assert not now.state[gained]
+    assert all(torch.equal(now.state[kept]["exp_avg"], before.state[kept]["exp_avg"]) for kept in (first, last))

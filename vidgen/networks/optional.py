@@ -9,10 +9,7 @@ from torch import nn
 
 
 class OptionalConv2d(nn.Conv2d):
-    """A convolution whose result is zero until it is trained, and also if the weights that are loaded do not include it.
-
-    Register it after the other layers of its network, since stored optimizers number the parameters.
-    """
+    """A convolution whose result is zero until it is trained, and also if the weights that are loaded do not include it."""
 
     def __init__(self, in_channels: int, out_channels: int, side: int = 1) -> None:
         super().__init__(in_channels, out_channels, side, padding=side // 2)

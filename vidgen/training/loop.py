@@ -21,6 +21,7 @@ from torch.optim.swa_utils import AveragedModel, get_ema_multi_avg_fn
 
 from vidgen.errors import CheckpointError, ConfigError, TrainingError, is_out_of_memory
 from vidgen.networks.optimizers import uncompiled
+from vidgen.networks.optional import optional_weights
 from vidgen.runtime import Runtime
 from vidgen.training import parallel
 from vidgen.training.muon import MOMENTUM, Muon
@@ -317,7 +318,8 @@ class Trainer:
         self.progress = saved.progress
         index, _ = stage_of(self.stages, max(0, saved.progress.step - 1))
         self.begin_stage(index)
-        checkpoints.fill_optimizers(self.optimizers, optimizers.tensors)
+        added = map(self.translator.get_parameter, optional_weights(self.translator) - model.tensors.keys())
+        checkpoints.fill_optimizers(self.optimizers, optimizers.tensors, added)
         ema = saved.read(saved.ema) if saved.ema is not None else None
         if ema is not None:
             self.fill_ema(ema.tensors)

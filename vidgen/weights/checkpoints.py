@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from importlib import resources
 from pathlib import Path
@@ -73,20 +73,29 @@ def optimizer_tensors(optimizers: Mapping[str, torch.optim.Optimizer]) -> dict[s
     return result
 
 
-def fill_optimizers(optimizers: Mapping[str, torch.optim.Optimizer], tensors: Mapping[str, Tensor]) -> None:
-    """The reverse of `optimizer_tensors`; phases without stored values start from scratch."""
+def fill_optimizers(
+    optimizers: Mapping[str, torch.optim.Optimizer], tensors: Mapping[str, Tensor], added: Iterable[Tensor] = ()
+) -> None:
+    """The reverse of `optimizer_tensors`; phases without stored values start from scratch.
+
+    Args:
+        added: parameters that the model has gained since the tensors were stored, and which these therefore do not count.
+    """
     import torch
 
+    uncounted = set(map(id, added))
     for phase, optimizer in optimizers.items():
         parameters = [parameter for group in optimizer.param_groups for parameter in group["params"]]
+        counted = [index for index, parameter in enumerate(parameters) if id(parameter) not in uncounted]
         state: dict[int, dict[str, Tensor]] = {}
         for key, value in tensors.items():
-            owner, index, name = key.rsplit("/", 2)
+            owner, number, name = key.rsplit("/", 2)
             if owner == phase:
-                like = parameters[int(index)]
+                index = counted[int(number)]
+                like = parameters[index]
                 # the moments need the memory layout of the weights, which the fused optimizer assumes
                 laid_out = torch.empty_like(like).copy_(value) if value.shape == like.shape else value
-                state.setdefault(int(index), {})[name] = laid_out
+                state.setdefault(index, {})[name] = laid_out
         optimizer.load_state_dict({"state": state, "param_groups": optimizer.state_dict()["param_groups"]})
 
 

@@ -2,6 +2,8 @@
 
 import errno
 import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from fractions import Fraction
 from pathlib import Path
 
@@ -259,6 +261,17 @@ def test_the_frames_are_the_same_for_any_number_of_threads(model):
     finally:
         torch.set_num_threads(before)
     assert all(np.array_equal(results[0], other) for other in results[1:])
+
+
+def test_threads_that_a_program_starts_meanwhile_keep_their_cores(model):
+    before = torch.get_num_threads()
+    torch.set_num_threads(2)
+    try:
+        with closing(iter(model.translate(np.stack([empty_street()] * 2), table=TABLE))) as frames, ThreadPoolExecutor() as pool:
+            next(frames)
+            assert pool.submit(torch.get_num_threads).result() == 2
+    finally:
+        torch.set_num_threads(before)
 
 
 def test_without_a_look_ahead_it_draws_the_frames_of_a_session(model):

@@ -10,6 +10,7 @@ frames are the same for any number of threads.
 
 from __future__ import annotations
 
+import threading
 from collections import deque
 from collections.abc import Callable, Generator, Iterator
 from contextlib import closing
@@ -38,7 +39,7 @@ def run(
     def in_use(step: Callable[[Any], Result]) -> Callable[[Any], Result]:
         def call(argument: Any) -> Result:
             if is_parallel and torch.get_num_threads() > 1:
-                torch.set_num_threads(1)  # for this thread, and for those that start later
+                _use_one_core(num_threads)
             with torch.inference_mode(), runtime.autocast():
                 return step(argument)
 
@@ -56,12 +57,17 @@ def run(
             yield from map(in_use(finish), drawn)
 
     decided = prefetch(decisions, depth=2)
-    try:
-        # The first stage is closed first, which wakes the second if it waits.
-        with closing(prefetch(lambda: finished(decided), depth=2)) as results, closing(decided):
-            yield from results
-    finally:
-        torch.set_num_threads(num_threads)
+    # The first stage is closed first, which wakes the second if it waits.
+    with closing(prefetch(lambda: finished(decided), depth=2)) as results, closing(decided):
+        yield from results
+
+
+def _use_one_core(usual_num_threads: int) -> None:
+    """Limit torch in this thread alone. Its setting also becomes the default for new threads, so another thread sets that back."""
+    torch.set_num_threads(1)
+    other = threading.Thread(target=torch.set_num_threads, args=(usual_num_threads,))
+    other.start()
+    other.join()
 
 
 def _windows(items: Iterator[Result], length: int) -> Iterator[tuple[Result, ...]]:

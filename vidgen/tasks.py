@@ -22,6 +22,7 @@ from pydantic.fields import FieldInfo
 from vidgen import durable, file_types
 from vidgen.config import Settings, parse_duration
 from vidgen.errors import ConfigError
+from vidgen.keeping import parse_keep
 
 log = logging.getLogger(__name__)
 
@@ -271,6 +272,12 @@ Sets = Annotated[tuple[str, ...], Option("KEY=VALUE"), _meaning("Override values
 Device = Annotated[str, Option("auto|cpu|cuda[:N]|mps", several="all", decides=False), _meaning("Compute device.")]
 Threads = Annotated[Count | None, Option(several="all", decides=False), _meaning("Number of CPU threads.")]
 VideoQuality = Annotated[Quality, _meaning("Video encoding quality.")]
+Keep = Annotated[
+    tuple[str, ...],
+    pydantic.BeforeValidator(lambda given: parse_keep(given) if isinstance(given, str | list | tuple) else given),
+    Option("depth|color|alpha"),
+    _meaning("Keep this of the footage too, although it may change the codec; or several, such as depth,alpha."),
+]
 ImageRate = Annotated[
     Annotated[float, pydantic.Field(ge=0.1, le=1000)] | None, _meaning("Frame rate of folders of frames.  [default: 25]")
 ]

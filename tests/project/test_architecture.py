@@ -24,6 +24,7 @@ FLOORS = {
     "kernels": 1,
     "progress": 1,
     "file_types": 1,
+    "keeping": 1,
     "types": 1,
     "config": 2,
     "tasks": 2,
@@ -61,6 +62,7 @@ FLOORS = {
 BESIDE = {
     ("durable", "errors"),
     ("progress", "errors"),
+    ("keeping", "errors"),
     ("tasks", "config"),  # a task is one of its settings
     ("drives", "looks"),  # whose cache it shares
     ("data", "scene"),

@@ -26,6 +26,7 @@ from vidgen.tasks import (
     Compute,
     Conditioning,
     ImageRate,
+    Keep,
     Open,
     Option,
     Overwrite,
@@ -112,6 +113,7 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
     model: Path | None = None
     """A model that was trained on the clip; only repainting needs one."""
     quality: VideoQuality = "good"
+    keep: Keep = ()
     fps: ImageRate = None
     seed: Seed = 0
     overwrite: Overwrite = False
@@ -226,6 +228,7 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
         from vidgen.editing.backdrops import open_backdrop
         from vidgen.editing.parsing import check_syntax
         from vidgen.media.frames import check_alpha, files_read, output_place
+        from vidgen.media.results import check_keep
 
         needs_search = not all(map(kept.cached, naming.missing_objects(kept, names, obscured_names(self))))
         if names and (needs_search or kept.labels is None):
@@ -236,6 +239,8 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
             open_backdrop(self.background, kept.source)
         if self.cutout is not None:
             check_alpha(self.cutout)
+        for out in filter(None, (self.out, self.plate)):
+            check_keep(self.keep, out)
         if not self.preview:
             places = [output_place(out) for out in (self.out, *self._layers.values()) if out is not None]
             durable.check_places(places, inputs=files_read(self.clip), overwrite=self.overwrite)
@@ -253,7 +258,7 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
         changes_video = bool(object_names(self, self) or self.paint or self.background)
         out = (self.out or result_beside(self.clip, self._suffix(editor.scene.num_frames), "-edited")) if changes_video else None
         inputs = files_read(self.background) if self.background else ()
-        editor.write(edit, out, quality=self.quality, overwrite=self.overwrite, inputs=inputs, **self._layers)
+        editor.write(edit, out, quality=self.quality, keep=self.keep, overwrite=self.overwrite, inputs=inputs, **self._layers)
         return {
             "output": str(out or next(iter(self._layers.values()))),
             **self._layers,

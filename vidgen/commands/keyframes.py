@@ -13,8 +13,11 @@ import numpy as np
 from vidgen import durable, progress
 from vidgen.commands import answers
 from vidgen.errors import ConfigError, printable
+from vidgen.keeping import ALPHA
 from vidgen.media.frames import FrameSource, files_read, folder_rate, open_source, output_place, write_edited
 from vidgen.media.places import look_path, result_beside
+from vidgen.media.results import check_keep
+from vidgen.media.working import OpaqueSource
 from vidgen.stylization import correction
 from vidgen.stylization.keyframes import Keys, checked_cuts, read_keys
 from vidgen.stylization.look import NUM_STEPS, learned_look
@@ -28,6 +31,7 @@ from vidgen.tasks import (
     Cut,
     Duration,
     ImageRate,
+    Keep,
     Open,
     Option,
     Seed,
@@ -60,6 +64,7 @@ class Keyframes(Cut, Compute, ClipTask):
     time_limit: Duration | None = None
     """Train for this time instead, such as 90s, 5m."""
     quality: VideoQuality = "good"
+    keep: Keep = ()
     fps: ImageRate = None
     seed: Seed = 0
 
@@ -99,12 +104,15 @@ class Keyframes(Cut, Compute, ClipTask):
         """
         started = time.monotonic()
         source = open_source(self.clip, start=self.start, end=self.end, frame_rate=folder_rate(self.fps))
+        check_keep(self.keep, self.output)
+        if ALPHA in self.keep:
+            source = OpaqueSource(source)
         keys = read_keys(self.styled, source, at=self.at)
         cuts, look = checked_cuts(source, keys), look_path(self.output)
         is_correction = self.method == "correction" or (self.method == "auto" and correction.keeps_detail(source, keys))
         with (self._corrected if is_correction else self._painted)(source, keys, cuts) as (model, frames):
             frames = progress.follow(frames, f"painting {source.name}", source.count())
-            write_edited(source, frames, self.output, quality=self.quality, claim=claim)
+            write_edited(source, frames, self.output, keep=self.keep, quality=self.quality, claim=claim)
             durable.write_bytes(look, model.read_bytes())
         return {
             "output": self.output,

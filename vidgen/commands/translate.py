@@ -32,6 +32,7 @@ from vidgen.tasks import (
     Cut,
     ImageRate,
     Item,
+    Keep,
     Open,
     Option,
     Seed,
@@ -164,6 +165,7 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     compile: Annotated[bool, Option(several="all", decides=False)] = False
     """Compile the network first, which takes a minute or more; for long videos and GPUs."""
     quality: VideoQuality = "good"
+    keep: Keep = ()
     fps: ImageRate = None
     seed: Seed = 0
 
@@ -172,6 +174,8 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
         yield from unused_rate(self.clip)
         if not self.photos:
             yield "without `photos`", ("random_weather",)
+        else:
+            yield "with `photos`, which keep their format", ("keep",)
         if not self.model.is_dir():
             yield "unless the model is a run folder", ("checkpoint",)
 
@@ -471,6 +475,7 @@ class Translator:
             annotations=task.annotations,
             annotation_format=task.annotation_format,
             min_box_size=task.min_box_size,
+            keep=task.keep,
         )
 
     @property

@@ -40,6 +40,7 @@ from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable, instance_ids
 from vidgen.media.mattes import open_masks
 from vidgen.media.places import table_path
+from vidgen.media.results import check_keep
 from vidgen.scene.edits import Edit, Maps, Selection
 from vidgen.scene.footage import Footage
 from vidgen.scene.matching import identical_frame
@@ -108,20 +109,25 @@ class Editor(Renderer):
         cutout: Place | None = None,
         plate: Place | None = None,
         quality: Quality = "good",
+        keep: Sequence[str] = (),
         overwrite: bool = False,
         inputs: Sequence[Path] = (),
     ) -> None:
         """Write the edited video, the edited label maps, and layers; all of them completely, or none.
 
         Args:
+            keep: with "alpha", the video and the plate get the alpha of the clip.
             inputs: further files that the edit reads.
 
         Raises:
-            InputError: the format of the cutout has no alpha channel.
+            InputError: a format has no alpha channel, but needs one.
             OutputError: an output exists or cannot be written.
         """
         if cutout is not None:
             check_alpha(cutout)
+        for place in (video, plate):
+            if place is not None:
+                check_keep(keep, place)
         wanted = (video, self.frame), (plate, self.plate), (cutout, self.cutout), (matte, self.matte)
         videos = [(out, render) for out, render in wanted if out is not None]
         places = [output_place(out) for out, _ in videos]
@@ -138,7 +144,7 @@ class Editor(Renderer):
                     timed = (replace(frame, pixels=pixels) for pixels, frame in zip(frames, timing, strict=True))
                     write_like(timing, timed, out, quality=quality, claim=claim)
                 else:
-                    write_edited(clip, frames, out, quality=quality, claim=claim)
+                    write_edited(clip, frames, out, keep=keep, quality=quality, claim=claim)
             if labels is not None:
                 self._write_maps(edit, labels, claim)
 

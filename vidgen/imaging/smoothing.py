@@ -39,7 +39,7 @@ class TemporalSmoother:
         """The next frame of the smoothed video.
 
         Args:
-            generated: uint8 [H,W,3], the output of the model.
+            generated: [H,W,3], the output of the model. The result has its type: uint8, or float32 on the same scale.
             source: uint8 [H,W,3], the frame it was generated from.
         """
         result, current = to_tensor(generated)[None], _reduced(to_tensor(source)[None])
@@ -50,7 +50,9 @@ class TemporalSmoother:
             share = self.weight * F.interpolate(visible, size=size, mode="bilinear", align_corners=False)
             result = torch.lerp(result, warp(last_result, resize_flow(flow, size)), share)
         self.last = result, current
-        return to_pixels(result[0])
+        if generated.dtype == np.uint8:
+            return to_pixels(result[0])
+        return ((result[0] + 1) * (255 / 2)).permute(1, 2, 0).contiguous().numpy()
 
     def _motion(self, current: Tensor, previous: Tensor) -> tuple[Tensor, Tensor]:
         """Flow of `current` into `previous` [1,2,h,w], and a mask of the pixels that can be tracked, 0 or 1, [1,1,h,w]."""

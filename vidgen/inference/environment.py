@@ -108,7 +108,7 @@ def _formats(folder: Path) -> dict[str, str]:
 
 
 def _round_trip(path: Path) -> str:
-    num_frames = 1 if path.suffix == ".png" else 3
+    num_frames = 1 if path.suffix in (".png", ".exr") else 3
     with open_sink(path, time_base=Fraction(1, 25), frame_rate=Fraction(25)) as sink:
         for index in range(num_frames):
             sink.write(np.full((64, 96, 3), 80 * index, np.uint8), index)

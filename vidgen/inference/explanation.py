@@ -39,6 +39,8 @@ class Explanation(Translation):
         ConfigError: the model is no vid2vid or does not run on torch, or first frames are given.
     """
 
+    _is_sheet = True
+
     def __init__(self, model: Model, inputs: Inputs, options: Options) -> None:
         if model.kind != "vid2vid":
             raise ConfigError(f"`explain`: is for vid2vid models, but {model.path} is {model.kind}")

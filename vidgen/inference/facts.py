@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Literal
 
 from vidgen import config
 from vidgen.data.settings import ConditionSettings, Size
 from vidgen.media.labels import LabelTable
+from vidgen.media.working import WorkingSpace
 
 
 @dataclass(frozen=True)
@@ -31,6 +32,7 @@ class Facts:
         keeps_frames: whether it stores real frames of `size`, with which new ones must be aligned.
         reads_surfaces: whether it draws with textures on the surfaces of a street.
         changes_footage: whether its result is its input image with changes, and so keeps that image's size and bit depth.
+        working_space: what such a model has learned about the colors of its inputs and results.
     """
 
     kind: str
@@ -48,6 +50,7 @@ class Facts:
     only_size: Size | None = None
     reads_areas: bool = True
     changes_footage: bool = False
+    working_space: WorkingSpace = field(default_factory=WorkingSpace)
 
     @property
     def graph_size(self) -> Size | None:
@@ -61,6 +64,7 @@ class Facts:
             "condition": self.condition.model_dump(mode="json"),
             "table": None if self.table is None else self.table.to_dict(),
             "size": list(self.size),
+            "working_space": self.working_space.to_dict(),
         }
 
     @classmethod
@@ -76,6 +80,7 @@ class Facts:
             "condition": config.from_data(values["condition"], ConditionSettings, where),
             "table": None if values["table"] is None else LabelTable.from_dict(values["table"]),
             "size": _size_of(values["size"]),
+            "working_space": WorkingSpace.from_dict(values.get("working_space", {})),
             **{name: _size_of(values[name]) for name in ("max_size", "only_size") if values.get(name) is not None},
         }
         return cls(**read)

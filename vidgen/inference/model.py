@@ -29,18 +29,17 @@ from vidgen.errors import ConfigError, InputError
 from vidgen.imaging import conditions, pixels
 from vidgen.inference.backends.choice import BackendName, Choice
 from vidgen.inference.backends.graphs import TITLES, GraphBackend
-from vidgen.inference.deep_color import UnroundedSource, in_color
 from vidgen.inference.facts import Facts
 from vidgen.inference.inputs import Inputs, Video, check_further, only_frame, open_input, read_first_frames
 from vidgen.inference.loading import Prefer, TorchParts, load_parts
 from vidgen.inference.options import OPTION_KEYWORDS, Options, refuse_options
 from vidgen.inference.paints import Stroke
+from vidgen.inference.results import TranslatedClip
 from vidgen.inference.session import UNEDITED, Arrays, Backend, Session, WorkSize, at_most, fit, image_array, regions, working_size
 from vidgen.inference.streaming import Destination, LayOut, Translated, generate, reporting, write_frames
 from vidgen.inference.street.annotation_options import AnnotationOptions
 from vidgen.inference.styles import ObjectFeatures, StyleAssignment, object_features
 from vidgen.media.arrays import UNIT_RANGE, ArrayFormat, ValueRange, to_tensor
-from vidgen.media.color import SRGB
 from vidgen.media.frames import (
     FOLDER_FRAME_RATE,
     Frame,
@@ -49,12 +48,11 @@ from vidgen.media.frames import (
     output_place,
     sidecar_path,
     sidecar_place,
-    sink_like,
 )
 from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable
 from vidgen.media.paths import expanded
-from vidgen.media.sinks import storable_color
+from vidgen.media.working import WorkingSource
 from vidgen.scene.footage import Footage
 
 if TYPE_CHECKING:
@@ -372,7 +370,7 @@ class Model:
         chosen = {name: value for name, value in vars(options).items() if name not in ("smoothing", "look_ahead_seconds")}
         chosen["table"] = self.label_reader(options.table, inputs.main)
         session = self.session(inputs.main.size, **chosen)
-        session.is_unrounded = isinstance(inputs.main, UnroundedSource)
+        session.is_unrounded = isinstance(inputs.main, WorkingSource)
         yield from generate(session, inputs, self.preview, options.smoothing, options.look_ahead_seconds)
 
     @property
@@ -535,6 +533,9 @@ def load(
 class Translation:
     """A video to be generated: iterate over its frames, or save it."""
 
+    _is_sheet: ClassVar[bool] = False
+    """Whether each frame shows several pictures."""
+
     def __init__(self, model: Model, inputs: Inputs, options: Options) -> None:
         self.model = model
         self.inputs = inputs
@@ -566,6 +567,7 @@ class Translation:
         annotation_format: str | Sequence[str] = (),
         min_box_size: int | None = None,
         on_frame: Callable[[Translated], None] | None = None,
+        keep: str | Sequence[str] = (),
     ) -> dict[str, Any]:
         """Write the video, completely or not at all, and a JSON file beside it that says how it was made.
 
@@ -579,6 +581,8 @@ class Translation:
             annotation_format: further formats within that folder: yolo, mot, cityscapes or coco (with polygons), as in "yolo,mot".
             min_box_size: the pixels that the longer side of a box must have in those; 10 by default.
             on_frame: called with each new frame, in the thread that writes it.
+            keep: what else to keep of footage: depth, color or alpha, as in "depth,alpha". Models of paired video keep the first
+                two anyway.
 
         Returns:
             the content of the JSON file.
@@ -588,20 +592,18 @@ class Translation:
         """
         main = self.inputs.template
         formats = AnnotationOptions.parse(annotation_format, min_box_size, has_folder=annotations is not None)
+        is_sheet = side_by_side or self._is_sheet
+        clip = TranslatedClip(self.model.facts, self.inputs, path, keep=keep, is_sheet=is_sheet)
         place = output_place(path, single=main.single)
         folder = None if annotations is None else durable.Output(Path(expanded(annotations)), "folder")
         places = [place, sidecar_place(path), *filter(None, [folder])]
         with nullcontext(claim) if claim else durable.claim(places, inputs=self.inputs.files, overwrite=overwrite) as held:
             started = time.monotonic()
             model, lay_out = self._prepare(side_by_side=side_by_side)
-            inputs, color = self.inputs, SRGB
-            if model.facts.changes_footage and main.color.bits > SRGB.bits and not (side_by_side or self.options.smoothing):
-                inputs, color = replace(inputs, main=UnroundedSource(main)), storable_color(main.color, path)
-                lay_out = lambda frame: in_color(frame.pixels, color)  # noqa: E731
-            sink = sink_like(main, path, audio=main.audio, quality=quality, single=main.single, claim=held, color=color)
-            settings = [type(self).__name__, side_by_side, quality, folder is not None, bool(formats.formats)]
-            destination = Destination(place, sink, lay_out, folder, formats, settings, report, on_frame)
-            count, num_resumed = model._write(inputs, self.options, destination)
+            sink = clip.result.open(quality=quality, single=main.single, claim=held)
+            settings = [type(self).__name__, side_by_side, quality, folder is not None, bool(formats.formats), *clip.keep]
+            destination = Destination(place, sink, clip.stored(lay_out), folder, formats, settings, report, on_frame)
+            count, num_resumed = model._write(clip.inputs, self.options, destination)
             details = self.describe(count - num_resumed, time.monotonic() - started, side_by_side)
             details |= {"frames": count, "frames_resumed": num_resumed} if num_resumed else {}
             details |= {} if annotations is None else {"annotations": str(annotations)}

@@ -22,9 +22,11 @@ from vidgen.imaging import conditions, pixels
 from vidgen.inference.facts import Facts
 from vidgen.inference.paints import Stroke, brush_for, report_misses, report_unused
 from vidgen.inference.styles import StyleAssignment
+from vidgen.media.color import to_uint8
 from vidgen.media.frames import Frame
 from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable
+from vidgen.media.working import to_levels
 from vidgen.scene.footage import Footage
 from vidgen.scene.texturing import Texturer
 from vidgen.streets.planning.egomotion import EgoMotion
@@ -92,7 +94,7 @@ class Session:
     Attributes:
         size: (height, width) of the inputs and of the results.
         work_size: at which the network runs.
-        is_unrounded: whether results are float32 in 0..255, for footage of more than 8 bits.
+        is_unrounded: whether results are float32 in 0..255, or beyond, for footage that 8-bit sRGB cannot hold.
     """
 
     is_unrounded = False
@@ -174,6 +176,8 @@ class Session:
         for item in self._builder.settings.file_inputs:
             if not item.per_frame and item.name in frames:
                 self._whole_video.setdefault(item.name, frames[item.name])
+        if self._model.facts.changes_footage and (main := frames.get(self.main_input)):
+            frames = {**frames, self.main_input: replace(main, pixels=self._model.facts.working_space.encode(main.pixels))}
         arrays = self._builder.build(self.work_size, {**frames, **self._whole_video})
         multiple = self._model.facts.size_multiple
         whole = {name: arrays.pop(name)[None] for name in WHOLE_VIDEO if name in arrays}
@@ -237,7 +241,12 @@ class Session:
         report_unused(self._strokes, self._num_frames)
 
     def _picture(self, frame: np.ndarray) -> np.ndarray:
-        levels = (frame + 1) * np.float32(255 / 2) if self.is_unrounded else pixels.quantize(frame)
+        space = self._model.facts.working_space
+        if self.is_unrounded or space.is_log_result:
+            levels = space.decode((frame + 1) * np.float32(255 / 2))
+            levels = levels if self.is_unrounded else to_uint8(levels)
+        else:
+            levels = pixels.quantize(frame)
         return fit(levels.transpose(1, 2, 0), self.work_size, self.size)
 
     def finish(self, picture: np.ndarray, arrays: Arrays) -> np.ndarray:
@@ -251,8 +260,8 @@ class Session:
     def prime(self, main: np.ndarray | Frame | Arrays, known: Sequence[np.ndarray], /, **further: np.ndarray | Frame) -> np.ndarray:
         """Start with known frames, uint8 [H,W,3], all assumed to have the present condition; returns the last of them."""
         arrays = main if isinstance(main, Mapping) else self.build(self._frames(main, further))
-        multiple = self._model.facts.size_multiple
-        frames = np.stack([image_array(image, self.work_size, multiple) for image in known])
+        multiple, is_log = self._model.facts.size_multiple, self._model.facts.working_space.is_log_result
+        frames = np.stack([image_array(to_levels(image, is_log=is_log), self.work_size, multiple) for image in known])
         self._state = self._backend.prime(self._condition(arrays), frames)
         return conditions.resize_image(known[-1], self.size)
 

@@ -18,6 +18,7 @@ from vidgen.data.settings import Size
 from vidgen.inference.inputs import Inputs, together
 from vidgen.inference.session import Arrays, Session
 from vidgen.inference.street.annotation_options import AnnotationOptions
+from vidgen.media.color import to_uint8
 from vidgen.media.frames import Frame, FrameSink
 from vidgen.system import cpus
 from vidgen.system.threads import BackgroundWriter, in_order, prefetch
@@ -114,7 +115,7 @@ def generate(
         result = image if is_given else session.finish(image, arrays)
         preview = partial(show, frame, arrays, inputs.main.size, session.work_size)
         if smoother is not None:
-            result = smoother(result, preview() if "labels" in arrays else frame.pixels)
+            result = smoother(result, preview() if "labels" in arrays else to_uint8(frame.pixels))
         return Translated(result, preview, frame.pts, frame.duration)
 
     # Decoding, conditions, network and footage run in parallel, each in its own thread; the caller may encode in a fifth.

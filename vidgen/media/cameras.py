@@ -178,6 +178,6 @@ def decode_picture(content: bytes, name: str) -> np.ndarray:
     Raises:
         InputError: the content is damaged or not a JPEG.
     """
-    if (image := decode_image(content, "mjpeg")) is None:
+    if (image := decode_image(content, "mjpeg", name)) is None:
         raise InputError(f"{name}: not a JPEG image")
     return image.shown()

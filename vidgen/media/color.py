@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import io
 import struct
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from typing import Any
 
@@ -68,6 +68,8 @@ class Color:
         bits: per channel.
         chroma: its subsampling, "420", "422" or "444".
         profile: an ICC profile other than sRGB, which takes the place of primaries and transfer.
+        is_float: whether the file holds linear light of any range, as OpenEXR does. Native pixels have sRGB's curve all the same.
+        has_alpha: whether the file has an alpha channel, even one that hides nothing.
     """
 
     primaries: int = BT709
@@ -77,6 +79,8 @@ class Color:
     bits: int = 8
     chroma: str = "444"
     profile: bytes | None = None
+    is_float: bool = False
+    has_alpha: bool = field(default=False, compare=False)
 
     @property
     def is_srgb(self) -> bool:
@@ -87,6 +91,12 @@ class Color:
     def is_plain(self) -> bool:
         """Whether 8-bit sRGB holds all of it."""
         return self.is_srgb and self.bits == 8
+
+    def looks_like(self, other: Color) -> bool:
+        """Tell whether equal values mean the same in both, whatever their depth."""
+        if self.is_srgb and other.is_srgb:
+            return self.is_float == other.is_float
+        return (self.primaries, self.transfer, self.profile) == (other.primaries, other.transfer, other.profile)
 
     def as_srgb(self) -> Color:
         """sRGB at the same depth."""
@@ -116,7 +126,7 @@ class Color:
             return _by_profiles(pixels, None, self.profile).astype(np.float32)
         if self.is_srgb:
             return pixels.astype(np.float32)
-        light = _to_light(pixels.clip(0, 255) / np.float32(255), BT709)
+        light = to_light(pixels.clip(0, 255) / np.float32(255), BT709)
         if self.transfer in (PQ, HLG):
             light = _shoulder(light, -_SHOULDER)
         light = cv2.transform(light, np.linalg.inv(_gamut_matrix(self.primaries))).clip(0)
@@ -151,6 +161,8 @@ class NativeImage:
 
     def on_white(self) -> np.ndarray:
         """Native pixels without transparency, [H,W,3]."""
+        if self.alpha is None:
+            return self.pixels
         shown = self.shown()
         return self.edited(shown, shown)
 
@@ -166,7 +178,7 @@ class NativeImage:
 
         What 8-bit sRGB cannot hold stays where pixels are unchanged, and fades as they change, so that edits have no seam.
         """
-        if self.color.is_plain:
+        if self.color.is_plain and not self.color.has_alpha:
             return image
         after = np.ascontiguousarray(image[..., :3])
         change = np.maximum.reduce(cv2.split(cv2.absdiff(before, after)))
@@ -205,7 +217,7 @@ def over_white(colors: np.ndarray, opacity: np.ndarray) -> np.ndarray:
 
 
 def from_light(light: np.ndarray, transfer: int = BT709) -> np.ndarray:
-    """The signal, 0..1, for linear light; the inverse of `_to_light`."""
+    """The signal, 0..1, for linear light; the inverse of `to_light`."""
     if transfer == PQ:
         power = (light * (_WHITE_NITS / _PQ_NITS)) ** _PQ_M1
         return ((_PQ_C1 + _PQ_C2 * power) / (1 + _PQ_C3 * power)) ** _PQ_M2
@@ -214,19 +226,21 @@ def from_light(light: np.ndarray, transfer: int = BT709) -> np.ndarray:
     return light if transfer == LINEAR else np.where(light < 0.0031308, 12.92 * light, 1.055 * light.clip(0) ** (1 / 2.4) - 0.055)
 
 
-def _to_light(signal: np.ndarray, transfer: int) -> np.ndarray:
+def to_light(signal: np.ndarray, transfer: int) -> np.ndarray:
     """Linear light for a signal of 0..1; 1 is reference white, or for HLG the peak of the scene."""
     if transfer == PQ:
         power = signal ** (1 / _PQ_M2)
         return ((power - _PQ_C1).clip(0) / (_PQ_C2 - _PQ_C3 * power)) ** (1 / _PQ_M1) * (_PQ_NITS / _WHITE_NITS)
     if transfer == HLG:
         return np.where(signal < 0.5, signal**2 / 3, (np.exp((signal - _HLG_C) / _HLG_A) + _HLG_B) / 12)
-    return signal if transfer == LINEAR else np.where(signal < 0.04045, signal / 12.92, ((signal + 0.055) / 1.055) ** 2.4)
+    if transfer == LINEAR:
+        return signal
+    return np.where(signal < 0.04045, signal / 12.92, ((signal.clip(0) + 0.055) / 1.055) ** 2.4)
 
 
 @lru_cache
 def _light_table(transfer: int) -> np.ndarray:
-    return _to_light(np.arange(65536) / (255 * _TABLE_STEPS), transfer).astype(np.float32)
+    return to_light(np.arange(65536) / (255 * _TABLE_STEPS), transfer).astype(np.float32)
 
 
 @lru_cache

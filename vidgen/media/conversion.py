@@ -103,11 +103,11 @@ if "_missing_" not in vars(SideDataType):
     SideDataType._missing_ = _unnamed_side_data  # type: ignore[method-assign,assignment]
 
 
-def decode_image(content: bytes, codec: str) -> NativeImage | None:
-    """The pixels of an image file in one of FFmpeg's codecs; None if it cannot be decoded."""
+def decode_image(content: bytes, codec: str, name: str) -> NativeImage | None:
+    """The pixels of an image file in one of FFmpeg's codecs; None if it cannot be decoded. `name` is for messages."""
     try:
         frame = _decode_still(content, codec)
-        return _to_native(frame, _tagged_color(frame, codec), VideoReformatter())
+        return _to_native(frame, _tagged_color(frame, codec), VideoReformatter(), name)
     except (av.FFmpegError, IndexError, ValueError):
         return None
 
@@ -161,7 +161,7 @@ class Conversion:
         """
         if matrix := _OTHER_MATRICES.get(frame.colorspace):
             raise InputError(f"{self._name}: its color matrix, {matrix}, is not supported", hint="export it with BT.709 or BT.2020")
-        image = _to_native(frame, self.color(frame), self._reformatter, deep=deep)
+        image = _to_native(frame, self.color(frame), self._reformatter, self._name, deep=deep)
         if image.color.transfer == LINEAR:
             log_once(logging.WARNING, f"{self._name}: {_LINEAR_WARNING}")
         return NativeImage(self._displayed(frame, image.pixels), image.color)
@@ -262,18 +262,21 @@ def _tagged_color(frame: Any, codec: str) -> Color:
     if codec == "dpx" and transfer == LINEAR:
         transfer = BT709  # FFmpeg 5.1 writes "linear" into every DPX header, whatever the frame holds
     bits = max(8, layout.components[0].bits)
+    has_alpha = any(component.is_alpha for component in layout.components)
+    if layout.name[-5:] in _FLOATS:
+        return Color(bits=bits, is_float=True, has_alpha=has_alpha)
     if layout.is_rgb or len(layout.components) < 3:
-        return Color(primaries, transfer, bits=bits)
+        return Color(primaries, transfer, bits=bits, has_alpha=has_alpha)
     usual = BT709 if frame.width >= _HD_WIDTH or frame.height > _SD_HEIGHT else BT601
     matrix = int(frame.colorspace) if frame.colorspace in _MATRICES else usual
     chroma = "420" if layout.chroma_height(4) < 4 else "422" if layout.chroma_width(4) < 4 else "444"
-    return Color(primaries, transfer, matrix, frame.color_range == ColorRange.JPEG, bits, chroma)
+    return Color(primaries, transfer, matrix, frame.color_range == ColorRange.JPEG, bits, chroma, has_alpha=has_alpha)
 
 
-def _to_native(frame: Any, color: Color, reformatter: VideoReformatter, *, deep: bool = True) -> NativeImage:
-    has_alpha = any(component.is_alpha for component in frame.format.components)
-    if frame.format.name[-5:] in _FLOATS:
-        color, pixels = color.as_srgb(), _from_floats(frame, color.bits, has_alpha)
+def _to_native(frame: Any, color: Color, reformatter: VideoReformatter, name: str, *, deep: bool = True) -> NativeImage:
+    has_alpha = color.has_alpha
+    if color.is_float:
+        pixels = _from_floats(frame, color.bits, has_alpha, name)
     elif deep and color.bits > 8:
         full = reformatter.reformat(frame, format=planar_format(color, has_alpha), interpolation=_SCALING, threads=1)
         pixels = cv2.transform(cv2.merge(_planes(full, "<u2")).astype(np.float32), _levels_to_rgb(color, has_alpha)[:-1])
@@ -290,15 +293,24 @@ def _to_native(frame: Any, color: Color, reformatter: VideoReformatter, *, deep:
     return NativeImage(without_opaque_alpha(pixels), color)
 
 
-def _from_floats(frame: Any, bits: int, has_alpha: bool) -> np.ndarray:
+def _from_floats(frame: Any, bits: int, has_alpha: bool, name: str) -> np.ndarray:
     """Native pixels with sRGB's curve for those of OpenEXR, which are linear light, premultiplied by alpha."""
     if len(frame.planes) < len(frame.format.components):
         raise ValueError(f"{frame.format.name} is not supported")
-    planes = [np.nan_to_num(plane, posinf=1, neginf=0).astype(np.float32) for plane in _planes(frame, f"<f{bits // 8}")]
+    planes = [_finite(plane.astype(np.float32), name) for plane in _planes(frame, f"<f{bits // 8}")]
     light = np.dstack([planes[index] for index in ((2, 0, 1) if frame.format.is_rgb else (0, 0, 0))])
     if has_alpha:
         light /= np.where(planes[3] > 0, planes[3], 1)[..., None]
     return 255 * np.dstack([from_light(light), *planes[3:]])
+
+
+def _finite(plane: np.ndarray, name: str) -> np.ndarray:
+    """Replace NaN by 0, and infinity by the brightest value, so that it leaves no dark spot in a highlight."""
+    is_finite = np.isfinite(plane)
+    if is_finite.all():
+        return plane
+    log_once(logging.WARNING, f"{name}: has pixels that are NaN or infinite; they are read as 0, or as the brightest value")
+    return np.nan_to_num(plane, posinf=plane.max(initial=1, where=is_finite), neginf=0)
 
 
 def to_frame(pixels: np.ndarray, pixel_format: str, color: Color, reformatter: VideoReformatter) -> Any:

@@ -145,6 +145,7 @@ class VideoWriter:
         audio: sound to include, with all its tracks; copied packet by packet, or converted if the container requires it.
         origin: the clip whose subtitles, chapters, timecode and tags to include.
         color: of the frames to come.
+        has_alpha: whether the frames that `replay` gets had alpha.
         pixel_aspect: width of a pixel by its height.
     """
 
@@ -161,9 +162,10 @@ class VideoWriter:
         audio: tracks.Origin | None = None,
         origin: tracks.Origin | None = None,
         color: Color = SRGB,
+        has_alpha: bool = False,
         pixel_aspect: Fraction = Fraction(1),
     ) -> None:
-        self.pixel_aspect, self.origin, self.color = pixel_aspect, origin, color
+        self.pixel_aspect, self.origin, self.color, self.has_alpha = pixel_aspect, origin, color, has_alpha
         self._durations: dict[int, int] = {}
         self._stream: Any = None
         self._encoder: Any = None
@@ -223,10 +225,10 @@ class VideoWriter:
         self._journal = None
 
     def replay(self, recorded: Packet, size: tuple[int, int]) -> None:
-        """Write a packet that a writer with the same settings has recorded of RGB frames of this (height, width)."""
+        """Write a packet that a writer with the same settings has recorded of frames of this (height, width)."""
         with _encoder_errors(self.name):
             if self._container is None:
-                self._start(np.empty((*size, 3), np.uint8), recorded.pts)
+                self._start(np.empty((*size, 3 + self.has_alpha), np.uint8), recorded.pts)
                 self._restart_encoder()
             packet = av.Packet(len(recorded.content))
             packet.update(recorded.content)

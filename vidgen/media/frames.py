@@ -1,6 +1,6 @@
 """Find and open the clips that a name stands for: videos, folders, numbered files, single images, standard input.
 
-Also the one place to import the rest from: `sources` reads frames, and `sinks` writes them.
+Also the one place to import the rest from: `sources` reads frames, and `sinks` and `results` write them.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from pathlib import Path
 from vidgen import file_types
 from vidgen.errors import InputError
 from vidgen.media import folders, images, integrity, label_arrays, masks_beside, paths
+from vidgen.media.results import write_edited, write_like, write_native
 from vidgen.media.sinks import (
     OUTPUT_SUFFIXES,
     FrameSink,
@@ -23,9 +24,6 @@ from vidgen.media.sinks import (
     sidecar_path,
     sidecar_place,
     sink_like,
-    write_edited,
-    write_like,
-    write_native,
 )
 from vidgen.media.sources import (
     FOLDER_FRAME_RATE,

@@ -176,6 +176,12 @@ def is_turned(path: Path) -> bool:
         return False
 
 
+def has_alpha(path: Path) -> bool:
+    """Whether an image or an animation may have transparent parts."""
+    with _opened(path, several=True) as image:
+        return image.has_transparency_data
+
+
 def left_out(path: Path) -> list[str]:
     """What an image file holds that its result does not."""
     if is_dpx_or_exr(path):
@@ -266,7 +272,8 @@ def read_native(path: Path, *, deep: bool = True) -> NativeImage:
     """
     if is_dpx_or_exr(path):
         paths.check_file(path)
-        if (frame := decode_image(paths.read_bounded(path, _MAX_FILE_BYTES), path.suffix[1:].lower())) is None:
+        content, sequence = paths.read_bounded(path, _MAX_FILE_BYTES), paths.display(path.with_name(f"*{path.suffix}"))
+        if (frame := decode_image(content, path.suffix[1:].lower(), sequence)) is None:
             raise InputError(f"{paths.display(path)}: damaged, or a kind of {path.suffix[1:].upper()} that FFmpeg does not read")
         return frame
     with _opened(path) as image:
@@ -279,6 +286,7 @@ def read_native(path: Path, *, deep: bool = True) -> NativeImage:
             return native
         if image.format == "PNG" and (codes := _png_color_codes(path)):
             native = replace(native, color=Color(codes[0], codes[1]))
+        native = replace(native, color=replace(native.color, has_alpha=image.has_transparency_data))
         if (deep or not native.color.is_srgb) and _has_deep_colors(path, image):
             return _deepened(path, str(image.format), native, orientation)
         return native
@@ -322,7 +330,7 @@ def _has_deep_colors(path: Path, image: Any) -> bool:
 
 def _deepened(path: Path, kind: str, coarse: NativeImage, orientation: int) -> NativeImage:
     """All 16 bits of a color image. Pillow reads 8; FFmpeg reads all, but not from every kind of TIFF, so both are compared."""
-    if (deep := decode_image(paths.read_bounded(path, _MAX_FILE_BYTES), kind.lower())) is not None:
+    if (deep := decode_image(paths.read_bounded(path, _MAX_FILE_BYTES), kind.lower(), paths.display(path))) is not None:
         pixels = deep.pixels.swapaxes(0, 1) if orientation >= 5 else deep.pixels
         pixels = np.ascontiguousarray(
             pixels[:: -1 if orientation in (3, 4, 7, 8) else 1, :: -1 if orientation in (2, 3, 6, 7) else 1]

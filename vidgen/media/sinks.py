@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import itertools
 import logging
 import os
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager
-from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
@@ -17,14 +15,12 @@ import numpy as np
 
 from vidgen import durable, file_types
 from vidgen.errors import InputError
-from vidgen.media import images, paths, tracks, video
-from vidgen.media.color import RGB, SRGB, Color, NativeImage
-from vidgen.media.conversion import log_once
+from vidgen.media import exr, images, paths, tracks, video
+from vidgen.media.color import SRGB, Color
 from vidgen.media.delays import GIF_TICK, MAX_FRAME_RATE, MILLISECOND, Delays
 from vidgen.media.journal import Journal, Packet
-from vidgen.media.sources import Frame, FrameSource
+from vidgen.media.sources import FrameSource
 from vidgen.media.video import FrameKind, Quality
-from vidgen.system.threads import BackgroundWriter
 
 log = logging.getLogger(__name__)
 
@@ -32,15 +28,13 @@ OUTPUT_SUFFIXES = file_types.WRITTEN
 """Suffixes of single files; any other name is a folder or refused."""
 
 _FOLDER_PATTERN = "%05d.png"
+_IMAGE_SUFFIXES = (".png", exr.SUFFIX)
 _BYTES_PER_PIXEL = {".gif": 0.7, images.ANIMATION_SUFFIX: 1.7, ".webp": 0.25}
 """Of detailed footage in the formats of animations, roughly."""
-_ANIMATION_SUFFIXES = tuple(_BYTES_PER_PIXEL)
+ANIMATION_SUFFIXES = tuple(_BYTES_PER_PIXEL)
 _HUGE_MEGABYTES = 50
-_WITHOUT_ALPHA = (".mp4", ".gif")
-_WITH_TRACKS = (".mp4", ".mov", ".mkv", ".webm")
-_ABOVE_WHITE = 265
-"""Level, of 255, that noise and ringing around white do not reach."""
-_ALPHA_HINT = "write .mov (ProRes 4444), .webm, .mkv or a folder of PNG files"
+WITHOUT_ALPHA = (".mp4", ".gif")
+ALPHA_HINT = "write .mov (ProRes 4444), .webm, .mkv or a folder of PNG files"
 
 
 class FrameSink(ABC):
@@ -78,12 +72,12 @@ class FrameSink(ABC):
         self._layout, self._last_pts = layout, pts
         self._write(pixels, pts, duration)
         if self._journal is not None:
-            self._journal(Packet(self._as_png(pixels), pts, pts, duration or 0))
+            self._journal(Packet(self._recorded(pixels), pts, pts, duration or 0))
         self.num_frames += 1
 
     @contextmanager
     def recording(self, journal: Journal) -> Iterator[None]:
-        """Also pass the frames within the context, uint8 [H,W,3], to a journal."""
+        """Also pass the frames within the context to a journal."""
         self._journal = journal
         yield
         self._journal = None
@@ -93,7 +87,7 @@ class FrameSink(ABC):
         for packet in packets:
             self.write(images.decode(packet.content, self.name), packet.pts, packet.duration or None)
 
-    def _as_png(self, pixels: np.ndarray) -> bytes:
+    def _recorded(self, pixels: np.ndarray) -> bytes:
         """Encode the frame that was just written."""
         return images.encode_png(pixels, fast=True)
 
@@ -125,31 +119,49 @@ class _VideoSink(FrameSink):
 
 
 class _ImageSink(FrameSink):
-    """PNG files in a folder, named by the given names and then by numbers."""
+    """Image files in a folder, named by the given names and then by numbers. Its journal holds their content."""
 
-    def __init__(self, name: str, kind: FrameKind, color: Color, folder: Path, pattern: str, names: Sequence[str]) -> None:
+    def __init__(
+        self, name: str, kind: FrameKind, color: Color, folder: Path, pattern: str, names: Sequence[str], files: Sequence[Path]
+    ) -> None:
         super().__init__(name, kind, color)
-        self._folder, self._pattern, self._names = folder, pattern, names
+        self._folder, self._pattern, self._names, self._files = folder, pattern, names, files
 
     def _write(self, pixels: np.ndarray, pts: int, duration: int | None) -> None:
+        original = self._files[self.num_frames] if self.num_frames < len(self._files) else None
+        self._content = _image_content(pixels, Path(self._pattern).suffix, self.color, original, fast=True)
+        self._store(self._content)
+
+    def replay(self, packets: Iterable[Packet], size: tuple[int, int]) -> None:
+        for packet in packets:
+            self._store(packet.content)
+            self.num_frames += 1
+
+    def _store(self, content: bytes) -> None:
         index = self.num_frames
         file = self._names[index] if index < len(self._names) else paths.pattern_name(self._pattern, index)
-        self._content = images.encode_png(pixels, fast=True, color=self.color)
-        durable.operations.write(self._folder / file, self._content)
+        durable.operations.write(self._folder / file, content)
 
-    def _as_png(self, pixels: np.ndarray) -> bytes:
+    def _recorded(self, pixels: np.ndarray) -> bytes:
         return self._content
 
 
 class _SingleImageSink(FrameSink):
-    def __init__(self, name: str, kind: FrameKind, color: Color, path: Path) -> None:
+    def __init__(self, name: str, kind: FrameKind, color: Color, path: Path, suffix: str, original: Path | None) -> None:
         super().__init__(name, kind, color)
-        self._path = path
+        self._path, self._suffix, self._original = path, suffix, original
 
     def _write(self, pixels: np.ndarray, pts: int, duration: int | None) -> None:
         if self.num_frames:
             raise InputError(f"{self.name}: can hold only one image", hint="choose a folder or a video")
-        durable.operations.write(self._path, images.encode_png(pixels, color=self.color))
+        durable.operations.write(self._path, _image_content(pixels, self._suffix, self.color, self._original))
+
+
+def _image_content(pixels: np.ndarray, suffix: str, color: Color, original: Path | None, *, fast: bool = False) -> bytes:
+    """Encode a frame as PNG, or as OpenEXR with the header of the file that it was made from."""
+    if suffix.lower() == exr.SUFFIX:
+        return exr.encode(pixels, color, original)
+    return images.encode_png(pixels, fast=fast, color=color)
 
 
 class _AnimationSink(FrameSink):
@@ -169,7 +181,7 @@ class _AnimationSink(FrameSink):
 
     def _warn_if_huge(self, height: int, width: int) -> None:
         num_shown = round((self._num_expected or 0) * min(1.0, float(MAX_FRAME_RATE / self._frame_rate)))
-        megabytes = num_shown * height * width * _BYTES_PER_PIXEL[_suffix(self.name)] / 1e6
+        megabytes = num_shown * height * width * _BYTES_PER_PIXEL[suffix_of(self.name)] / 1e6
         if megabytes >= _HUGE_MEGABYTES:
             frames = f"{num_shown} frames of {width}x{height}"
             log.warning("%s: %s may take %.0f MB; an .mp4 is many times smaller", self.name, frames, megabytes)
@@ -203,11 +215,7 @@ def output_place(path: str | Path, *, kind: FrameKind = "pictures", single: bool
     """
     target, pattern = _target(path, single=single)
     name = paths.display(path)
-    if pattern is not None:
-        if paths.is_pattern(os.fspath(path)):
-            return durable.Output(target, "numbered", paths.pattern_expression(pattern), name)
-        return durable.Output(target, "folder", name=name)
-    suffix = target.suffix.lower()
+    suffix = Path(pattern or target).suffix.lower()
     if suffix not in OUTPUT_SUFFIXES:
         raise InputError(
             f"{name}: cannot write {suffix}; supported are {' '.join(OUTPUT_SUFFIXES)} and folders",
@@ -218,7 +226,11 @@ def output_place(path: str | Path, *, kind: FrameKind = "pictures", single: bool
             f"{name}: {suffix} changes label ids, so it cannot store label maps",
             hint="write labels to .mkv or to a folder of PNG files",
         )
-    return durable.Output(target, name=name)
+    if pattern is None:
+        return durable.Output(target, name=name)
+    if paths.is_pattern(os.fspath(path)):
+        return durable.Output(target, "numbered", paths.pattern_expression(pattern), name)
+    return durable.Output(target, "folder", name=name)
 
 
 def sidecar_path(path: str | Path) -> Path:
@@ -264,90 +276,14 @@ def check_alpha(out: str | Path) -> None:
     Raises:
         InputError: it is an .mp4 or a .gif.
     """
-    if (suffix := _suffix(out)) in _WITHOUT_ALPHA:
-        raise InputError(f"{paths.display(out)}: {suffix} has no alpha channel", hint=_ALPHA_HINT)
+    if (suffix := suffix_of(out)) in WITHOUT_ALPHA:
+        raise InputError(f"{paths.display(out)}: {suffix} has no alpha channel", hint=ALPHA_HINT)
 
 
-def _suffix(out: str | Path) -> str:
+def suffix_of(out: str | Path) -> str:
     """The suffix of the files that are written."""
     target, pattern = _target(out, single=False)
-    return target.suffix.lower() if pattern is None else ".png"
-
-
-def write_like(source: FrameSource, frames: Iterable[Frame], out: str | Path, **options: Any) -> None:
-    """Write frames with the timing, tracks, tags and names of the clip that they were made from; `options` go to `open_sink`."""
-    if source.origin is not None:
-        lost = tracks.left_out(source.origin, has_tracks=_suffix(out) in _WITH_TRACKS)
-    else:
-        lost = [name for path in source.paths[:1] if images.is_image(path) for name in images.left_out(path)]
-    if lost:
-        log.warning("%s: left out of %s: %s", source.name, paths.display(out), ", ".join(lost))
-    with (
-        sink_like(
-            source, out, audio=source.audio, origin=source.origin, numbers=paths.frame_numbers(source.paths), **options
-        ) as sink,
-        BackgroundWriter(lambda frame: sink.write(frame.pixels, frame.pts, frame.duration)) as writer,
-    ):
-        for frame in frames:
-            writer.put(frame)
-
-
-def storable_color(own: Color, out: str | Path) -> Color:
-    """Return the nearest color that an output can state, with a warning if it holds less."""
-    name, suffix = paths.display(out), _suffix(out)
-    color = SRGB if suffix in _ANIMATION_SUFFIXES else own.as_srgb() if own.profile and suffix != ".png" else own
-    if color.is_srgb != own.is_srgb or color.bits != own.bits:
-        log.warning(
-            "%s: colors are converted to %ssRGB; write a folder of frames to avoid this", name, "8-bit " * (color.bits != own.bits)
-        )
-    return color
-
-
-def write_native(source: FrameSource, frames: Iterable[Frame], out: str | Path, *, has_alpha: bool = False, **options: Any) -> None:
-    """`write_like` for frames in the color and depth of the clip, as those of `source.native()`.
-
-    What the format cannot hold is converted, with a warning.
-
-    Args:
-        has_alpha: whether any of the frames is transparent.
-    """
-    name, suffix, own = paths.display(out), _suffix(out), source.color
-    color = storable_color(own, out)
-    if has_alpha and suffix in _WITHOUT_ALPHA:
-        log.warning("%s: transparent parts are shown on white; to keep them, %s", name, _ALPHA_HINT)
-        has_alpha = False
-    clips_highlights = own.bits > 8 and (own.matrix == RGB or suffix == ".png")
-
-    def stored(frame: Frame) -> Frame:
-        image = NativeImage(NativeImage(frame.pixels, own).converted(color), color)
-        if clips_highlights and np.mean(image.pixels[::4, ::4, 1] > _ABOVE_WHITE) > 0.01:
-            log_once(logging.WARNING, f"{name}: highlights above white are clipped")
-        if has_alpha == (image.alpha is not None):
-            return replace(frame, pixels=image.pixels)
-        if has_alpha:
-            return replace(frame, pixels=np.insert(image.pixels, 3, 255, axis=2))
-        return replace(frame, pixels=image.on_white())
-
-    write_like(source, map(stored, frames), out, color=color, **options)
-
-
-def write_edited(source: FrameSource, pictures: Iterable[np.ndarray], out: str | Path, **options: Any) -> None:
-    """`write_native` for edited copies of the frames of a clip, uint8 [H,W,3], or [H,W,4] with alpha.
-
-    The clip is read again, so that unchanged pixels keep their original values.
-
-    Raises:
-        InputError: the format has no alpha channel for them.
-    """
-    rest, color = iter(pictures), source.color
-    first = list(itertools.islice(rest, 1))
-    if has_alpha := any(image.shape[2] == 4 for image in first):
-        check_alpha(out)
-    frames = (
-        replace(frame, pixels=NativeImage(frame.pixels, color).edited(shown.pixels, image))
-        for image, shown, frame in zip(itertools.chain(first, rest), source, source.native(), strict=False)
-    )
-    write_native(source, frames, out, has_alpha=has_alpha, **options)
+    return Path(pattern or target).suffix.lower()
 
 
 @contextmanager
@@ -358,30 +294,32 @@ def open_sink(
     frame_rate: Fraction,
     kind: FrameKind = "pictures",
     color: Color = SRGB,
+    has_alpha: bool = False,
     audio: tracks.Origin | Path | None = None,
     origin: tracks.Origin | None = None,
     pixel_aspect: Fraction = Fraction(1),
     quality: Quality = "good",
     overwrite: bool = False,
     names: Sequence[str] | None = None,
-    numbers: Sequence[int] | None = None,
+    files: Sequence[Path] = (),
     single: bool = False,
     claim: durable.Claim | None = None,
     num_frames: int | None = None,
 ) -> Iterator[FrameSink]:
     """Write frames to `path`; the output appears, complete, when the `with` block ends, and not at all if it fails.
 
-    The suffix decides: .mp4 .mov .mkv .webm .gif .apng .webp, .png for a single image; a name without suffix or ending with `/`
-    is a folder of PNG files, `dir/%05d.png` one with file names of your choice, which may hold other files. Labels go to .mkv
-    (FFV1) or PNG, exactly. Odd sizes are padded by a row or column inside H.264, which our reader removes.
+    The suffix decides: .mp4 .mov .mkv .webm .gif .apng .webp, and .png or .exr for a single image. A name without suffix or ending
+    with `/` is a folder of PNG files. `dir/%05d.png` and `dir/%05d.exr` choose the file names; that folder may hold other files.
+    Labels go to .mkv (FFV1) or PNG, exactly. Odd sizes are padded inside H.264, which our reader undoes.
 
     Args:
-        color: of the frames, which the format must be able to state; see `write_native`.
+        color: of the frames, which the format must be able to state; see `vidgen.media.results`.
+        has_alpha: whether they have alpha, which `FrameSink.replay` cannot see.
         audio: sound to copy, with all its tracks.
         origin: the clip whose subtitles, chapters, timecode and tags to copy.
         pixel_aspect: width of a pixel by its height, which videos carry.
         names: of the files in a folder, without suffix; see `FrameSource.frame_names`.
-        numbers: of the files of a pattern, one for each frame; from 0 by default.
+        files: that the frames were made from. A pattern takes their numbers, and OpenEXR their headers.
         single: see `output_place`.
         claim: the caller's claim; without it, the output is claimed here.
         num_frames: how many are expected, to announce a huge animation.
@@ -401,15 +339,15 @@ def open_sink(
             durable.operations.make_folder(temporary)
             pattern = _target(path, single=single)[1] or _FOLDER_PATTERN
             if place.kind == "folder":
-                files = [f"{each}.png" for each in names or ()]
+                file_names = [f"{each}.png" for each in names or ()]
             else:
-                files = [paths.pattern_name(pattern, number) for number in numbers or ()]
-            sink: FrameSink = _ImageSink(name, kind, color, temporary, pattern, files)
+                file_names = [paths.pattern_name(pattern, number) for number in paths.frame_numbers(files) or ()]
+            sink: FrameSink = _ImageSink(name, kind, color, temporary, pattern, file_names, files)
             yield sink
-        elif suffix == ".png":
-            sink = _SingleImageSink(name, kind, color, temporary)
+        elif suffix in _IMAGE_SUFFIXES:
+            sink = _SingleImageSink(name, kind, color, temporary, suffix, files[0] if files else None)
             yield sink
-        elif suffix in _ANIMATION_SUFFIXES:
+        elif suffix in ANIMATION_SUFFIXES:
             with _animation(temporary, name, frame_rate, quality, pixel_aspect) as delays:
                 sink = _AnimationSink(name, delays, time_base, frame_rate, num_frames)
                 yield sink
@@ -424,6 +362,7 @@ def open_sink(
                 kind=kind,
                 quality=quality,
                 color=color,
+                has_alpha=has_alpha,
                 origin=origin,
                 audio=tracks.Origin(audio) if isinstance(audio, Path) else audio,
                 pixel_aspect=pixel_aspect,
@@ -445,7 +384,7 @@ def _target(path: str | Path, *, single: bool) -> tuple[Path, str | None]:
         raise InputError("the output has no name")
     if name == "-":
         raise InputError("-: cannot write to standard output", hint="name a file")
-    if not single and paths.is_pattern(name) and Path(name).suffix.lower() == ".png":
+    if not single and paths.is_pattern(name) and Path(name).suffix.lower() in _IMAGE_SUFFIXES:
         return _named(Path(name).parent), Path(name).name
     if name.endswith(("/", os.sep)) or not Path(name).suffix:
         return _named(Path(name)), _FOLDER_PATTERN

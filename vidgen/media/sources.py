@@ -365,6 +365,10 @@ class AnimationSource(_FileSource):
         self.num_frames = self._last - self._first
         self.frame_rate = Fraction(1000 * self.num_frames, max(1, int(times[self._last] - times[self._first])))
 
+    @property
+    def color(self) -> Color:
+        return replace(SRGB, has_alpha=images.has_alpha(self.path))
+
     def __iter__(self) -> Iterator[Frame]:
         return self._between(self._first, self._last)
 

@@ -15,7 +15,8 @@ import numpy as np
 
 from vidgen.media.arrays import UNIT_RANGE, ValueRange, to_tensor
 from vidgen.media.color import SRGB, Color, NativeImage
-from vidgen.media.sinks import open_sink, storable_color
+from vidgen.media.results import storable_color
+from vidgen.media.sinks import open_sink
 from vidgen.media.video import Quality
 from vidgen.single_image.budget import ScalePlan, TrainingPlan
 from vidgen.single_image.cinemagraph.motion import PhotoMotion

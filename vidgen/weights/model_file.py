@@ -20,6 +20,7 @@ from vidgen import config, translators
 from vidgen.errors import CheckpointError, VidgenError, printable
 from vidgen.media.label_names import nearest_classes
 from vidgen.media.labels import LabelTable
+from vidgen.media.working import WorkingSpace
 from vidgen.translators.base import Networks, Translator
 from vidgen.translators.settings import ModelConfig
 from vidgen.types import Input, Pretrained
@@ -52,6 +53,7 @@ class ModelCard:
         pretrained: SHA-256 of each declared pretrained network.
         extra: additional text, such as the source of imported weights.
         version: version of vidgen that wrote it.
+        working_space: what a model of paired video has learned about the colors of its inputs and results.
     """
 
     model: ModelConfig
@@ -61,6 +63,7 @@ class ModelCard:
     pretrained: Mapping[str, str] = field(default_factory=dict)
     extra: Mapping[str, str] = field(default_factory=dict)
     version: str = vidgen.__version__
+    working_space: WorkingSpace = field(default_factory=WorkingSpace)
 
     @property
     def kind(self) -> str:
@@ -85,6 +88,7 @@ class ModelCard:
             "labels": json.dumps(self.table.to_dict() if self.table else None),
             "size": json.dumps(self.size),
             "pretrained": json.dumps(dict(self.pretrained)),
+            **({} if self.working_space == WorkingSpace() else {"working_space": json.dumps(self.working_space.to_dict())}),
             **self.extra,
         }
 
@@ -115,12 +119,13 @@ class ModelCard:
             size = (height, width)
             names = {item["name"] for item in written}
             condition = dict(condition)
+            space = WorkingSpace.from_dict(json.loads(metadata.get("working_space", "{}")))
             pretrained = {name: lite0.IDENTITY if value == lite0.REPACKED else value for name, value in dict(pretrained).items()}
         except (KeyError, TypeError, ValueError, AttributeError, IndexError, RecursionError, VidgenError) as error:
             raise CheckpointError(f"{where}: its model card is damaged ({error})") from error
         settings = config.with_earlier_defaults(config.from_data(model, translators.find(kind, where).Config, where))
         extra = {name: text for name, text in metadata.items() if name == "imported"}
-        card = ModelCard(settings, condition, table, size, pretrained, extra, metadata.get("vidgen", "0.1"))
+        card = ModelCard(settings, condition, table, size, pretrained, extra, metadata.get("vidgen", "0.1"), space)
         unknown = names - {item.name for item in card.inputs}
         if unknown:
             known = ", ".join(item.name for item in card.inputs) or "none"

@@ -257,6 +257,14 @@ def stripes():
     return textures
 
 
+def test_the_rim_of_a_crown_has_gaps_but_its_trunk_has_none():
+    surfaces = torch.full((1, 64, 64), Surface.SKY)
+    surfaces[0, 10:30, 12:52] = surfaces[0, 30:, 31:33] = Surface.FOLIAGE
+    openness = outlines.openness(grids.class_shares(surfaces, 1, len(Surface)))[0, 0]
+    assert min(openness[10, 32], openness[20, 12], openness[29, 20]) > background.GAP_OPENNESS
+    assert not openness[33:, 31:33].any()
+
+
 def test_a_texture_is_blurred_only_in_the_direction_in_which_pixels_are_large():
     across = ((torch.arange(64) + 0.5) / 64)[None]
     small, large, first = torch.full_like(across, 1 / 64), torch.full_like(across, 1 / 4), torch.zeros(1, 64, dtype=torch.int64)

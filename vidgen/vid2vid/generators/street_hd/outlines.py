@@ -18,6 +18,8 @@ _MARGIN_CELLS = 48
 """How far the road is continued beyond the sides of the frame."""
 _RIM_CELLS = 3
 """How far gaps between leaves reach into a crown."""
+_TRUNK_EXCESS = 0.3
+"""A column whose share of foliage exceeds that on both its sides by this much has no gaps at all."""
 _POLE_CELLS = 4
 """Half the width of the widest pole that is round all across."""
 _POLE_CONTRAST = 0.55
@@ -37,10 +39,17 @@ def road_edge(shares: Tensor, horizon: Tensor, frame_height: float) -> Tensor:
 
 
 def openness(shares: Tensor) -> Tensor:
-    """Return the share [N,1,h,w] of sky and houses nearby. It is negative where there are more houses than sky."""
-    both = torch.stack([shares[:, Surface.SKY], shares[:, Surface.HOUSE]], dim=1)
-    sky, house = _summed(_summed(both, _RIM_CELLS).transpose(2, 3), _RIM_CELLS).transpose(2, 3).split(1, dim=1)
-    return (sky + house) * torch.where(sky >= house, 1, -1) / (2 * _RIM_CELLS + 1) ** 2
+    """Return the share [N,1,h,w] of sky and houses nearby. It is negative where houses prevail, and 0 on a trunk."""
+    side = 2 * _RIM_CELLS + 1
+    chosen = shares[:, [Surface.SKY, Surface.HOUSE, Surface.FOLIAGE]]
+    in_columns = _summed(chosen.transpose(2, 3), _RIM_CELLS).transpose(2, 3) / side
+    sky, house, foliage = (_summed(in_columns, _RIM_CELLS) / side).split(1, dim=1)
+
+    # A trunk's column has more foliage than those on its left, and than those on its right.
+    foliage = F.pad(foliage, (side, side, 0, 0), mode="replicate")
+    excess = in_columns[:, 2:] - torch.maximum(foliage[..., : -2 * side], foliage[..., 2 * side :])
+    is_crown = (1 - excess / _TRUNK_EXCESS).clamp(0, 1)
+    return is_crown * (sky + house) * torch.where(sky >= house, 1, -1)
 
 
 def pole_light(shares: Tensor) -> Tensor:

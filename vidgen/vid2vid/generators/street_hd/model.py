@@ -121,7 +121,7 @@ class StreetHdModel(Vid2Vid):
         foreground = (picture.image - (1 - picture.opacity) * picture.background) / picture.opacity.clamp(min=1e-4)
         extras |= {"background": picture.background, "foreground": foreground, "opacity": picture.opacity}
         extras |= {"surfaces": picture.surfaces, "disparity": picture.disparity, "mask_logits": blending.mask_logits}
-        extras |= {"image": picture.image, "chances": scene.chances[None]}
+        extras |= {"image": picture.image, "gains": picture.gains, "chances": scene.chances[None]}
         both = torch.cat([scene.sight.tracks.table, scene.cast.table], dim=2)
         memory = {**scene.sight.memory, "tracks": both, "town": town, **scene.report}
         extras |= {_MEMORY + name: value for name, value in inputs.memory.items() if name != "is_hit"}
@@ -230,9 +230,13 @@ class StreetHdModel(Vid2Vid):
         surfaces, opacity, drawn = (output.extras[name].flatten(0, 1) for name in ("surfaces", "opacity", "background"))
         real, is_visible = fold_time(batch.window_target), opacity[:, 0] == 0
         is_labeled = self.network.classes[batch.window_condition.main.flatten(0, 1)] == surfaces
-        if not self.settings.tunes_textures:  # or the shading would learn to undo the roundness of poles
-            is_visible = is_visible & (surfaces != catalog.Surface.POLE)
-        return {
+        found: Losses = {}
+        if not self.settings.tunes_textures:
+            # Rendered frames have neither round poles nor hills in the distance, and the shading must not learn to undo those.
+            is_visible = is_visible & (surfaces != catalog.Surface.POLE) & (surfaces != catalog.Surface.SKY)
+            gain_of_sky = output.extras["gains"][:, :, 1 + decoder.OWN_GAINS.index(catalog.Surface.SKY)]
+            found["sky"] = self.settings.shading_weight * (gain_of_sky - 1).abs().mean()
+        return found | {
             "shading": self.settings.shading_weight * losses.shading_error(drawn, real, surfaces, is_visible & is_labeled),
             "colors": self.settings.color_weight * losses.color_error(drawn, real, surfaces, is_visible),
         }

@@ -41,6 +41,7 @@ class Picture(NamedTuple):
         flow: [N,2,H,W], pixels into the previous frame.
         opacity: [N,1,H,W], of the objects and their shadows.
         surfaces: int64 [N,H,W], of the background.
+        gains: see `decoder.Shading`.
         disparity, features, hints: at half the working size; see `decoder.MaskNetwork`.
         is_new: bool [N], True where a shot begins.
     """
@@ -50,6 +51,7 @@ class Picture(NamedTuple):
     flow: Tensor
     opacity: Tensor
     surfaces: Tensor
+    gains: Tensor
     disparity: Tensor
     features: Tensor
     hints: Tensor
@@ -133,7 +135,9 @@ class StreetNetwork(nn.Module):
                 self.foreground.textures, sheet, surfaces, drawn, grids.resized(size[1] * coarse_flow, size)
             )
         hints = torch.cat([grids.nearest(opacity, shares.shape[2:]), F.interpolate(sight.doubts, scale_factor=2)], dim=1)
-        return Picture(image, drawn, flow, opacity, surfaces, disparity[:, None], shading.features, hints, sight.is_new)
+        return Picture(
+            image, drawn, flow, opacity, surfaces, shading.gains, disparity[:, None], shading.features, hints, sight.is_new
+        )
 
     def blending(self, picture: Picture, previous: Tensor, fixed_mask: float | None = None) -> Blending:
         """Decide where the previous frame [N,3,H,W] is of use to a picture. A `fixed_mask` takes the place of that decision."""

@@ -7,8 +7,8 @@ model:
   generator:
     kind: street-hd
     follows_outlines: false
-    geometry_steps: 3600
-    sequence_steps: 600
+    geometry_steps: 4800
+    sequence_steps: 700
     texture_steps: 150
     object_steps: 3000
     mask_steps: 60

@@ -58,6 +58,8 @@ _BOX_SLACK = 0.008
 """Radians that are added to the sides of a box when its error is measured relative to them."""
 _BACKGROUND_WEIGHT = 0.3
 """Of the score in a cell without an object."""
+_PLATE_KIND_WEIGHT = 5.0
+"""Signs are small, and would all become round ones or boards, whatever their outline."""
 _EDGE_CELLS = 1.0
 """The distance to an object's edge matters mostly within this reach."""
 _NUM_COLOR_SAMPLES = 4096
@@ -158,19 +160,20 @@ def _object_losses(geometry: Geometry, truth: Truth) -> Losses:
     edge_errors = torch.log1p(((shift - growth).abs() + (shift + growth).abs()) / (sides + _BOX_SLACK))
 
     views = torch.cat([view.cos(), view.sin(), (2 * view).cos(), (2 * view).sin()], dim=1)
-    turns = weights * weights.new_tensor([kind.family != Family.PLATE for kind in KINDS])[kinds, None]
+    is_plate = weights.new_tensor([kind.family == Family.PLATE for kind in KINDS])[kinds, None] > 0
     view_errors = F.smooth_l1_loss(of_objects(geometry.views), views, reduction="none", beta=0.3)
     log_errors = of_objects(geometry.log_errors)
     surprise = edge_errors.detach().mean(1, keepdim=True) / 2 * torch.exp(-log_errors) + log_errors
     walks = weights * (kinds == KIND_NAMES.index("pedestrian"))[:, None]
     stride_errors = F.binary_cross_entropy_with_logits(of_objects(geometry.stride_logits), strides, reduction="none")
+    kind_errors = F.cross_entropy(of_objects(geometry.kind_logits), kinds, reduction="none")[:, None]
     return {
         "errors": 0.2 * _mean_where(surprise, weights),
         "strides": 0.1 * _mean_where(stride_errors, walks),
         "scores": 12 * score_loss,
         "boxes": _mean_where(5 * edge_errors + (log_sides - sides.clamp(min=1e-3).log()).abs(), weights),
-        "views": 2 * _mean_where(view_errors, turns),
-        "kinds": 0.5 * _mean_where(F.cross_entropy(of_objects(geometry.kind_logits), kinds, reduction="none")[:, None], weights),
+        "views": 2 * _mean_where(view_errors, weights * ~is_plate),
+        "kinds": 0.5 * _mean_where(kind_errors * torch.where(is_plate, _PLATE_KIND_WEIGHT, 1.0), weights),
     }
 
 

@@ -67,6 +67,19 @@ def test_painted_sway_its_strength_and_snow_are_saved(user, lantern):
     assert np.ptp(frames[:, :, :60, 0], axis=0).max() > 60
 
 
+def test_painted_depth_is_shown_and_moves_the_camera(user, lantern, monkeypatch):
+    monkeypatch.setattr(PhotoContents, "disparity", np.full(LANTERN.shape, 0.3, np.float32))
+    user.click("nav [data-mode=depth]")
+    user.sees("!compare.hidden", "depth")
+    before = sum(shown(user.page, 0.2, 0.5))
+    user.click("#palette button")
+    draw(user.page, (0.2, 0.1), (0.2, 0.9))
+    until(lambda: sum(shown(user.page, 0.2, 0.5)) > sum(shown(user.page, 0.9, 0.5)) + 150 > before)
+    user.looks("photo-depth")
+    user.click("#to-animate")
+    user.sees("found.textContent.includes('camera')", "animate")
+
+
 def test_a_complaint_names_no_parameter(user, lantern):
     draw(user.page, (0.8, 0.2), (0.95, 0.2))
     assert user.complaint().endswith("for an arrow to steer (click on what should move, or brush over it)")

@@ -17,6 +17,7 @@ from tests.chromium import Browser, browser, is_downloaded, until
 from tests.media_clips import smooth_frames, write_clip
 from tests.studio.test_edits import frames_of
 from tests.studio.test_jobs import EXAMPLES, flickering, small_drive, small_maps, write_folder
+from tests.studio.test_learning import shorten_trainings
 from tests.studio.test_page_in_browser import floor, reach, shown
 from tests.studio.test_server import serving
 from vidgen.commands.drive import GenerateDrive
@@ -28,6 +29,8 @@ pytestmark = pytest.mark.browser
 WIDE, NARROW = (1440, 900), (400, 800)
 WITH_EXAMPLE, WITH_FILE = 3, 5
 """The most clicks that a job may take; a drop counts as one."""
+NEAR_CAR = (0.93, 0.68)
+"""In the first frame of the example's street, in shares of its width and height."""
 
 
 class User:
@@ -45,6 +48,7 @@ class User:
         self.num_clicks += 1
 
     def drop(self, *files: Path, on: str = "#dropzone") -> None:
+        self.page.ask(f"document.querySelector({on!r}).scrollIntoView({{ block: 'nearest' }})")
         x, y = self.page.place(on)
         data = {"items": [], "files": list(map(str, files)), "dragOperationsMask": 1}
         for kind in ("dragEnter", "dragOver", "drop"):
@@ -132,13 +136,29 @@ def test_the_street_example_shows_its_first_frame_while_the_rest_is_made(user: U
     assert np.ptp(shown(user.page, 0.5, 0.97)) < 40  # asphalt
     user.looks("street")
     assert user.save("street-001.mp4", WITH_EXAMPLE).shape == (48, 360, 640, 3)
-    assert user.text("#command").startswith("vidgen translate street ")
+    assert user.text("#command").startswith("vidgen translate street-hd ")
+
+
+def test_a_click_paints_a_car(user: User, tmp_path: Path) -> None:
+    user.drop(write_folder(tmp_path / "maps", small_maps(2)))
+    user.sees("command.textContent", "street")
+    assert not user.page.ask("light.offsetParent")
+    user.click("#compare")
+    user.click("#car-paints [value=yellow]")
+    user.click("#canvas", *NEAR_CAR)
+    user.sees("command.textContent.includes('=yellow')", "street")
+    red, _, blue = shown(user.page, *NEAR_CAR)
+    assert red > blue + 60
+    user.looks("street-painted")
+    user.click("#canvas", 0.5, 0.05)
+    assert "no vehicle here" in user.complaint()
 
 
 def test_a_folder_of_maps_becomes_a_street_in_any_light_and_is_checked(user: User, tmp_path: Path) -> None:
     user.drop(write_folder(tmp_path / "maps", small_maps(8)))
     user.sees("!save.disabled", "street")
     day = user.save("maps-001.mp4", WITH_FILE)
+    user.click("#street-model [value=street]")
     user.click("#another")
     user.click("#light [value=night]")  # while the other street is made
     user.sees("command.textContent.includes('--light night --seed 1')", "street")
@@ -163,6 +183,7 @@ def test_a_drive_is_recognized_and_becomes_its_segmentation_video(user: User, tm
     user.click("#to-street")
     user.sees("!save.disabled", "street")
     assert len(user.save("dash-002.mp4", WITH_FILE)) == 2
+    user.click("#street-model [value=street]")
     user.click("#keeps-frames")
     user.sees("command.textContent.includes('--frames')", "street")
     assert user.text("#wiper") == "BeforeAfter"
@@ -218,6 +239,22 @@ def test_dropped_videos_are_ranked_and_the_worse_is_fixed(user: User, tmp_path: 
     user.click("#fix")
     user.sees("score.querySelector('.earlier')", "check")
     assert np.diff(user.save("2-videos-001.mp4", WITH_FILE).mean(axis=(1, 2, 3))).std() < 3
+
+
+def test_a_dropped_pair_is_learned_and_applied_to_another_clip(user: User, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    shorten_trainings(monkeypatch)
+    clean = smooth_frames(8, 64, 96)
+    user.drop(write_clip(tmp_path / "clean.mkv", clean), write_clip(tmp_path / "input.mkv", [frame // 2 for frame in clean]))
+    user.sees("reasons.textContent", "learn")
+    assert "translates input.mkv into clean.mkv" in user.text("#reasons")
+    user.click("#learn-change")
+    user.page.wait("/left/.test(document.getElementById('change-stage').textContent)")
+    user.sees("comparison.firstChild.naturalWidth", "learn")
+    other = [frame[::-1] for frame in clean[:2]]
+    user.drop(write_clip(tmp_path / "other.mkv", [frame // 2 for frame in other]), on="#another-clip")
+    user.sees("command.textContent.includes('other.mkv')", "learn")
+    user.looks("learned")
+    assert user.save("2-videos-002.mp4").mean() == pytest.approx(np.mean(other), abs=10)
 
 
 def test_the_walker_of_the_example_is_removed(user: User) -> None:
@@ -319,5 +356,5 @@ def test_a_generated_drive_opens_as_a_street(user: User) -> None:
 def test_the_drawing_card_paints_with_the_street_model(user: User) -> None:
     user.click("#commands button")
     user.sees("!picture.hidden && picture.naturalWidth === 640", "draw")
-    assert user.page.ask("models.value") == ":street"
+    assert user.page.ask("models.value") == ":street-hd"
     user.looks("draw")

@@ -27,11 +27,19 @@ from vidgen.single_image.cinemagraph.framing import Framing, frame_around, large
 from vidgen.single_image.cinemagraph.motion import PhotoMotion
 from vidgen.single_image.cinemagraph.regions import BODIES, RegionKind, resize_regions, to_colors, within
 from vidgen.single_image.cinemagraph.rendering import FRAME_RATE, NUM_FRAMES, LoopRenderer, motion_map
-from vidgen.single_image.cinemagraph.steering import NothingFoundError, Steering, largest_side, steered_motion, steered_regions
+from vidgen.single_image.cinemagraph.steering import (
+    NothingFoundError,
+    Steering,
+    given_disparity,
+    largest_side,
+    steered_motion,
+    steered_regions,
+)
 from vidgen.single_image.images import InputImage
 from vidgen.single_image.results import Animation
 from vidgen.single_image.weather import add_weather
 from vidgen.studio import loop_gifs
+from vidgen.studio.depths import corrected_depth, depth_picture, estimated_disparity
 from vidgen.studio.drafts import Draft
 from vidgen.studio.edits import Arrows
 from vidgen.studio.jobs import Job
@@ -85,6 +93,19 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
                 "note": plan.note() or " ".join(f"{note.replace('`', '')}." for note in motion.notes) or None,
             }
 
+    @app.post("/api/projects/{name}/loop/depth")
+    def show_depth(name: str) -> dict[str, Any]:
+        """A reel of one frame with the depth that the camera would use, and whether that could be estimated."""
+        with studio.waiting():
+            plan = planned(name)
+            photo, contents = plan.photo.small, plan.photo.contents
+            with plan.photo.lock, _in_plain_words():
+                estimate, painted = estimated_disparity(contents), plan.painted_depth()
+                disparity = estimate if painted is None else given_disparity(painted, contents)
+            still = Draft(photo.size, FRAME_RATE, 1)
+            still.add(depth_picture(np.zeros(photo.size, np.float32) if disparity is None else disparity, photo.pixels))
+            return {"depth": studio.drafts.keep(still).describe(), "is_estimated": estimate is not None}
+
     @app.get("/api/projects/{name}/loop/things/{index}")
     def poses(name: str, index: int, time: Annotated[float, Query(ge=0, le=1)] = 0) -> list[str]:
         """Frames in which one of the draft's things is pulled from side to side."""
@@ -130,7 +151,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
                 new_result(project, job, "loop", before="clip" if loop.aspect is None else None) as (out, record),
             ):
                 plan = _Plan(project, _photo(clip, largest_side(clip.size)), loop)
-                command = ["animate", clip.path, "--loop", *plan.options(out.with_suffix(".mask.png")), "-o"]
+                command = ["animate", clip.path, "--loop", *plan.options(out), "-o"]
                 record(command)
                 job.call([*command, out])
 
@@ -183,7 +204,9 @@ class _Plan:
         with photo.lock, _in_plain_words():
             mask = self._mask()
             pointers = loop.pointers if mask is None else ()
-            steering = Steering(mask=mask, arrows=self._arrows(), pointers=pointers, camera=loop.camera, strengths=loop.factors)
+            steering = Steering(
+                mask=mask, arrows=self._arrows(), pointers=pointers, camera=loop.camera, depth=self._depth(), strengths=loop.factors
+            )
             return steered_motion(
                 photo.original, photo.small, steering, loop.strength, photo.contents, may_stand=bool(loop.weather)
             )
@@ -227,18 +250,32 @@ class _Plan:
             return f"{str(error).removeprefix('the photo: ')}. Brush over what should move."
         return None
 
-    def options(self, mask_path: Path) -> list[Word]:
-        """Those of `vidgen animate`; the mask is written if there is one."""
+    def painted_depth(self) -> np.ndarray | None:
+        """The depth map with the user's strokes; None if there are none."""
+        if not (strokes := self.project.painted_path(0, "depth")).is_file():
+            return None
+        with self.photo.lock:
+            return corrected_depth(self.photo.contents, read_map(strokes, self.photo.small.size))
+
+    def _depth(self) -> np.ndarray | None:
+        """The painted depth, if the camera can use it."""
+        return None if self.loop.camera in ("none", "drive") else self.painted_depth()
+
+    def options(self, out: Path) -> list[Word]:
+        """Those of `vidgen animate`. A mask and a depth map are written beside the video, if there are any."""
         loop = self.loop
         options: list[tuple[str, object]] = []
         if (mask := self._mask()) is not None:
-            images.write_png(mask_path, mask)
+            images.write_png(mask_path := out.with_suffix(".mask.png"), mask)
             options.append(("mask", mask_path))
         else:
             options += [("find", f"{word.movement}:{word.text}") for word in loop.words]
             options += [("click", f"{click.movement}:{click.x},{click.y}") for click in loop.clicks]
         changed: dict[str, object] = {}
         if loop.like is None:
+            if (depth := self._depth()) is not None:
+                images.write_png(depth_path := out.with_suffix(".depth.png"), depth)
+                options.append(("depth", depth_path))
             options += [("arrow", "{},{}:{},{}".format(*map(decimal, arrow))) for arrow in self._arrows()]
             options += [("motion-of", f"{name}:{decimal(factor)}") for name, factor in loop.factors.items()]
             changed = {"camera": loop.camera != "auto" and loop.camera, "strength": loop.strength != 1 and decimal(loop.strength)}
@@ -251,6 +288,11 @@ class _Plan:
     @property
     def _needs_mask(self) -> bool:
         return bool(self.loop.off) or self.project.regions.is_file() or self.project.painted_path(0, "motion").is_file()
+
+    @property
+    def _moves_camera(self) -> bool:
+        """Whether the user has asked for that, by choosing a move or by painting depth."""
+        return self.loop.camera != "none" and (self.loop.camera != "auto" or self.project.painted_path(0, "depth").is_file())
 
     def _mask(self) -> np.ndarray | None:
         """What is found and pointed at, without what is switched off, corrected by the brushes; in colors, at the photo's size."""
@@ -271,7 +313,7 @@ class _Plan:
             sways = (painted == BRUSHES.index("sways")) & ~np.isin(regions, BODIES)
             regions = within(regions, (np.where(painted == UNKNOWN, regions, painted) > 0) & ~sways)
             regions[sways] = RegionKind.FOLIAGE
-        if not regions.any() and self.loop.camera in ("auto", "none") and not (self.loop.weather or self._arrows()):
+        if not (regions.any() or self._moves_camera or self.loop.weather or self._arrows()):
             raise NothingFoundError("nothing moves; turn on a kind of motion, brush over what should move, or move the camera")
         return to_colors(resize_regions(regions, original.size))
 

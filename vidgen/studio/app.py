@@ -27,6 +27,7 @@ from vidgen.studio import (
     editing,
     images,
     intake,
+    learning,
     painting,
     production,
     reels,
@@ -87,7 +88,8 @@ def create_app(
     async def refuse_body(_: Request, error: RequestValidationError) -> JSONResponse:
         first = error.errors()[0]
         place = ".".join(str(part) for part in first["loc"][1:])
-        return JSONResponse({"error": f"{place}: {first['msg'].removeprefix('Value error, ')}"}, 400)
+        reason = first["msg"].removeprefix("Value error, ")
+        return JSONResponse({"error": f"{place}: {reason}" if place else reason}, 400)
 
     @app.exception_handler(ClientDisconnect)
     async def end_quietly(*_: object) -> JSONResponse:
@@ -110,7 +112,8 @@ def create_app(
         return {}
 
     _add_projects(app, studio)
-    for part in (intake, reels, painting, editing, animating, clip_loops, streets, checking, production, rendering, drives, images):
+    jobs = (editing, animating, clip_loops, streets, learning, checking, production)
+    for part in (intake, reels, painting, *jobs, rendering, drives, images):
         part.add_routes(app, studio)
     for suffix, kind in {".js": "text/javascript", ".css": "text/css", ".html": "text/html"}.items():
         mimetypes.add_type(kind, suffix)  # the Windows registry often says text/plain, which browsers refuse
@@ -163,6 +166,7 @@ def _add_projects(app: FastAPI, studio: Studio) -> None:
             "arrows": Arrows.read(project.arrows).arrows,
             "versions": {path.stem: version_of(path) for path in (project.edits, project.arrows, project.loop)},
             "spread": project.labels.is_file(),
+            "has_change": project.change.is_file(),
             "learned": bool(project.manifests),
             "films": [path.name for path in project.videos()],
             "outdated": details.saved is not None and details.saved != project.content(),

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import re
 import shutil
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from importlib import resources
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -22,11 +23,14 @@ from vidgen.media.paths import list_folder
 from vidgen.media.places import table_path
 from vidgen.media.sampling import spread_over
 from vidgen.studio import archives
+from vidgen.studio.changes import are_corrected_frames, named_change
+from vidgen.studio.learning import change_to
 from vidgen.studio.loops import Loop
 from vidgen.studio.projects import Clip, PaintClass, Project, Projects, copy_file
 from vidgen.studio.recognition import shows_drive
 from vidgen.studio.state import Studio
 from vidgen.studio.uploads import Upload, received_files, without_side_files
+from vidgen.stylization.keyframes import MAX_KEYS
 
 MAX_VIDEOS = 50
 _NUM_SIZES_COMPARED = 50
@@ -80,10 +84,10 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
 
     @app.post("/api/projects/{name}/files")
     async def add_file(request: Request, name: str) -> dict[str, str]:
-        """Keep a clip, an image or a folder of images that a job takes besides the project's own: a look, or a background."""
+        """Keep a clip, an image or a folder of images that a job takes besides the project's own, such as a look."""
         project = studio.projects.get(name)
         async with received_files(request) as uploads:
-            return {"id": await run_in_threadpool(_keep, project, uploads)}
+            return {"id": await run_in_threadpool(_keep, project, without_side_files(uploads))}
 
     @app.post("/api/projects/{name}/drive")
     def look_for_drive(name: str) -> dict[str, Any]:
@@ -125,7 +129,7 @@ def add_path(projects: Projects, path: Path) -> Project:
     uploads = [Upload(file, file.name, path.absolute().name if path.is_dir() else "") for file in files]
     if (table := table_path(path)).is_file():
         uploads.append(Upload(table, table.name, ""))
-    return add_dropped(projects, without_side_files(uploads))
+    return add_dropped(projects, uploads)
 
 
 def add_dropped(projects: Projects, uploads: Sequence[Upload]) -> Project:
@@ -134,6 +138,9 @@ def add_dropped(projects: Projects, uploads: Sequence[Upload]) -> Project:
     Raises:
         InputError: there is nothing to open, or the files do not belong together.
     """
+    if (corrected := _add_clip_with_corrected_frames(projects, uploads)) is not None:
+        return corrected
+    uploads = without_side_files(uploads)
     if len(uploads) == 1:
         return projects.add(uploads[0].path, uploads[0].name)
     photos = [one for one in uploads if one.is_still]
@@ -163,14 +170,32 @@ def add_dropped(projects: Projects, uploads: Sequence[Upload]) -> Project:
     return _add_videos(projects, videos)
 
 
-def _add_photo_with_clip(projects: Projects, photo: Upload, clip: Upload) -> Project:
-    """Make a project of a photo that moves like a clip."""
-    project = projects.add(photo.path, photo.name)
+def _add_clip_with_corrected_frames(projects: Projects, uploads: Sequence[Upload]) -> Project | None:
+    """Make a project that learns a change, if these are one clip and some of its frames as they should look."""
+    clips = [one for one in uploads if one.is_video]
+    stills = [one for one in uploads if one.is_still]
+    if len(clips) != 1 or not 0 < len(stills) <= MAX_KEYS or not are_corrected_frames([one.path for one in stills], clips[0].path):
+        return None
+    project = projects.add(clips[0].path, clips[0].name)
+    with _removed_on_failure(project):
+        change_to(project, _keep(project, stills), Clip(clips[0].path).num_frames).save(project)
+    return project
+
+
+@contextmanager
+def _removed_on_failure(project: Project) -> Iterator[None]:
     try:
-        durable.write_json(project.loop, Loop(like=_keep(project, [clip])).model_dump())
+        yield
     except BaseException:
         shutil.rmtree(project.folder, ignore_errors=True)
         raise
+
+
+def _add_photo_with_clip(projects: Projects, photo: Upload, clip: Upload) -> Project:
+    """Make a project of a photo that moves like a clip."""
+    project = projects.add(photo.path, photo.name)
+    with _removed_on_failure(project):
+        durable.write_json(project.loop, Loop(like=_keep(project, [clip])).model_dump())
     return project
 
 
@@ -211,6 +236,8 @@ def _add_videos(projects: Projects, videos: Sequence[Upload]) -> Project:
             copy_file(one.path, project.folder / "videos" / name)
             Clip(project.folder / "videos" / name).frame(0)
         project.update(videos=names)
+        if (change := named_change(project)) is not None:
+            change.save(project)
     return project
 
 

@@ -28,6 +28,8 @@ GROUPS["smoke"] = [RegionKind.SMOKE, *SOURCES]
 Movement = Literal["sway", "flow", "flicker", "rock", "breathe", "steam", "smoke", "still"]
 BRUSHES = ("still", "moves", "sways")
 """What the ids of a photo's strokes mean."""
+DEPTH_BRUSHES = (0.5, 0.2, -0.2, -0.5)
+"""What the ids of its depth strokes add to the disparity, which is 0 at the farthest place and 1 at the nearest."""
 _MAX_POINTERS = 50
 
 

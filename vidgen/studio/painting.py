@@ -17,7 +17,7 @@ from vidgen.imaging import conditions
 from vidgen.labeling.outlines import Outliner
 from vidgen.labeling.prompts import Prompt
 from vidgen.studio.edits import Document
-from vidgen.studio.loops import BRUSHES
+from vidgen.studio.loops import BRUSHES, DEPTH_BRUSHES
 from vidgen.studio.projects import UNKNOWN, MapKind, canvas_size, is_saved, read_map, reduced, save_painted
 from vidgen.studio.reels import frame_response
 from vidgen.studio.state import Studio
@@ -25,6 +25,8 @@ from vidgen.studio.uploads import received
 
 _UNSURE = 128
 """Confidence of 0..255 below which a pixel's class counts as a guess."""
+_STORED_AS: dict[str, MapKind] = {"maps": "painted", "layers": "layers", "motion": "motion", "depth": "depth"}
+"""The kinds of painted maps, by the word in their route."""
 
 
 class Clicks(Document):
@@ -62,11 +64,12 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
 
     @app.get("/api/projects/{name}/maps/{index}")
     @app.get("/api/projects/{name}/motion/{index}")
+    @app.get("/api/projects/{name}/depth/{index}")
     def read(request: Request, name: str, index: int) -> Response:
         """Ids of a frame, one byte per pixel: painted, otherwise spread, otherwise empty. The header X-Map states which."""
         project = studio.projects.get(name)
         size = canvas_size(studio.clip_of(project).size)
-        kind: MapKind = "motion" if request.url.path.split("/")[-2] == "motion" else "painted"
+        kind = _STORED_AS[request.url.path.split("/")[-2]]
         painted = project.painted(kind).get(index)
         if painted is not None:
             ids, origin = read_map(painted, size), "painted"
@@ -89,7 +92,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
 
     @app.put("/api/projects/{name}/{kind}/{index}")
     async def write(
-        request: Request, name: str, kind: Literal["maps", "layers", "motion"], index: int, version: str
+        request: Request, name: str, kind: Literal["maps", "layers", "motion", "depth"], index: int, version: str
     ) -> dict[str, Any]:
         """Save a painted frame (`maps`), a layer, or the strokes that steer a photo; an empty one is removed.
 
@@ -97,7 +100,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         """
         project = studio.projects.get(name)
         clip = studio.clip_of(project)
-        stored: MapKind = "painted" if kind == "maps" else kind
+        stored = _STORED_AS[kind]
         clip.check(index)
         height, width = canvas_size(clip.size)
         async with received(request) as uploaded:
@@ -105,8 +108,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
                 raise InputError(f"the painted map has {count} pixels; expected {width}x{height}")
             ids = np.fromfile(uploaded, np.uint8)
         known = len(project.details().classes)
-        if kind == "motion":
-            known = max(known, len(BRUSHES))
+        known = {"motion": max(known, len(BRUSHES)), "depth": len(DEPTH_BRUSHES)}.get(kind, known)
         if ((ids >= known) & (ids != UNKNOWN)).any():
             raise InputError(f"the map has a class that is not in the palette; reload the page ({known} classes)")
         painting = (project, index, ids.reshape(height, width), clip.size, stored)

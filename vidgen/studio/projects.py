@@ -53,8 +53,8 @@ _FILE_ID = re.compile(r"\d+/\w[\w +-]*(\.\w+)?")
 _FileName = Annotated[str, Field(pattern=r"^[^/\\:.][^/\\:]*$")]
 
 
-MapKind = Literal["painted", "layers", "motion"]
-"""Painted frames say what the clip shows; layers are painted over the result; motion is 1 where a photo moves and 0 where not."""
+MapKind = Literal["painted", "layers", "motion", "depth"]
+"""Painted frames say what the clip shows, and layers are painted over the result. The others are strokes on a photo."""
 
 
 class PaintClass(BaseModel):
@@ -97,6 +97,8 @@ class Details(BaseModel):
     """`Project.content` at the start of the latest video."""
     videos: list[_FileName] = Field(default_factory=list)
     """Files in `videos/`, if several were dropped in place of one clip."""
+    further: list[str] = Field(default_factory=list)
+    """The ids of the files that can be played: corrected clips, and clips that a change was applied to."""
     has_maps: bool = False
     """Whether the clip holds label maps instead of footage."""
     label_encoding: str | None = None
@@ -182,11 +184,11 @@ class Project:
 
     @property
     def files(self) -> Path:
-        """Looks and backgrounds, each in a numbered folder."""
+        """What was dropped besides the clip, such as looks and backgrounds, each in a numbered folder."""
         return self.folder / "files"
 
     def file(self, name: str) -> Path:
-        """The look or background with an id.
+        """The one of its `files` with an id.
 
         Raises:
             InputError: there is none.
@@ -251,6 +253,15 @@ class Project:
         return self.folder / "loop.json"
 
     @property
+    def change(self) -> Path:
+        return self.folder / "change.json"
+
+    @property
+    def models(self) -> Path:
+        """The changes that were learned."""
+        return self.folder / "models"
+
+    @property
     def regions(self) -> Path:
         """What moves in the photo, as `vidgen animate --save-mask` writes it; without this file, that is looked for."""
         return self.folder / "regions.png"
@@ -280,7 +291,7 @@ class Project:
 
     def content(self) -> str:
         """A fingerprint of all that a saved video depends on."""
-        painted = *self.painted("layers").values(), *self.painted("motion").values()
+        painted = *self.painted("layers").values(), *self.painted("motion").values(), *self.painted("depth").values()
         return _fingerprint_of(self.labels, self.edits, self.arrows, *painted, *self.manifests, self.loop)
 
     def tracks(self) -> str:

@@ -1,7 +1,7 @@
 """Routes for the player, which shows every video of a project as a reel of JPEG frames.
 
 So it can show what browsers cannot decode, such as label maps and ProRes, and both sides of its wipe are always the same frame.
-A reel is named `clip`, `video-1` for the first of several videos, or like its result: `001`.
+A reel is named `clip`, `video-1` for the first of several videos, `file-1` for a further clip, or like its result: `001`.
 """
 
 from __future__ import annotations
@@ -54,9 +54,27 @@ def reels_of(project: Project) -> dict[str, Reel]:
     }
     if details.clip is not None:
         reels["clip"] = Reel(details.name, project.folder / details.clip, project.clip_kind)
+    for file in details.further:
+        reels[_reel_of_file(file)] = Reel(Path(file).stem, project.file(file))
     for result in results_of(project):
         reels[result.id] = Reel(result.title, result.path, "maps" if result.record.kind == "labels" else "pictures", result)
     return reels
+
+
+def add_clip(project: Project, file: str) -> str:
+    """Make one of a project's files a reel, and return its name.
+
+    Raises:
+        InputError: there is no such file, or it cannot be played.
+    """
+    path = project.file(file)
+    _facts(path, "pictures", version_of(path))
+    project.update(further=list(dict.fromkeys([*project.details().further, file])))
+    return _reel_of_file(file)
+
+
+def _reel_of_file(file: str) -> str:
+    return f"file-{file.partition('/')[0]}"
 
 
 def find_reel(project: Project, name: str) -> Reel:

@@ -33,6 +33,7 @@ _HEAD = struct.Struct("<IIHHHH")
 """A message from the canvas: number, frame in the clip plus 1 (0 for none), x, y, width, height; then the ids of that rectangle."""
 
 _EXAMPLES = {INCLUDED: "street.png", "flowers": "daisy.png"}
+_STREETS = ("street-hd", STREET)
 _MAX_SIDE = 4096
 _LARGEST_REFERENCE, _NUM_REFERENCES = 1024, 8
 
@@ -50,7 +51,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
     def first_map(project: str) -> np.ndarray:
         """An example for the included models; for others, an empty map of the first class, or empty paper."""
         name = project[1:] or str(studio.model)
-        if name == STREET:
+        if name in _STREETS:
             maps = open_source(Path(str(resources.files("vidgen.data") / "examples" / "street.mkv")), kind="labels")
             return LabelReader(find(project).table, labels.named("street")).read(maps.read(0, 1)[0]).astype(np.uint8)
         example = _EXAMPLES.get(name)
@@ -64,13 +65,14 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         renderer = find(project)
         table, draws = renderer.table, renderer.model.table is None
         height, width = first_map(project).shape
-        included = [name for name in sorted({STREET, *_EXAMPLES}) if Path(name) != studio.model]
+        included = {f":{name}": name for name in (*_STREETS, "flowers") if Path(name) != studio.model}
+        is_own_offered = not project or studio.model != Path(INCLUDED)
         return {
             "classes": [{"name": name, "color": color} for name, color in zip(table.names, table.colors, strict=True)],
             "width": width,
             "height": height,
             "brush": {"id": int(draws), "size": 3 if draws else 16},
-            "models": {"": studio.model.stem, **{f":{name}": name for name in included}},
+            "models": ({"": studio.model.stem} if is_own_offered else {}) | included,
         }
 
     @app.get("/api/first/map")

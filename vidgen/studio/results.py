@@ -21,7 +21,9 @@ Word = str | Path
 """Of a command; a path lies in the project's folder."""
 Command = Sequence[Word]
 """The arguments of `vidgen` without the output. The last one is the option that takes it."""
-ResultKind = Literal["edit", "loop", "clip_loop", "variation", "street", "labels", "steadied", "cutout", "matte", "plate"]
+ResultKind = Literal[
+    "edit", "loop", "clip_loop", "variation", "street", "labels", "steadied", "changed", "cutout", "matte", "plate"
+]
 
 TITLES: dict[ResultKind, str] = {
     "edit": "Edited clip",
@@ -31,6 +33,7 @@ TITLES: dict[ResultKind, str] = {
     "street": "Street",
     "labels": "Segmentation video",
     "steadied": "Steadied",
+    "changed": "Changed clip",
     "cutout": "Cut-out",
     "matte": "Matte",
     "plate": "Clean plate",

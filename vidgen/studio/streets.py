@@ -1,17 +1,17 @@
-"""Routes that make a street of label maps or of a drive: `vidgen translate street`, after `vidgen label --street` for a drive."""
+"""Routes that make a street of label maps or of a drive: `vidgen translate`, after `vidgen label --street` for a drive."""
 
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal, Self
 
 from fastapi import FastAPI
-from pydantic import Field, field_validator
+from pydantic import Field, field_validator, model_validator
 
 from vidgen import durable, progress
-from vidgen.errors import ConfigError
+from vidgen.errors import ConfigError, InputError
 from vidgen.imaging.weather import NO_WEATHER, Weather
-from vidgen.inference.model import Model
+from vidgen.inference.model import Model, Options
 from vidgen.inference.street.annotation_options import AnnotationFormat
 from vidgen.inference.street.model import STREET
 from vidgen.looks import street_like
@@ -21,18 +21,24 @@ from vidgen.studio import archives
 from vidgen.studio.drafts import Draft
 from vidgen.studio.edits import Document
 from vidgen.studio.jobs import Job
-from vidgen.studio.projects import Project
+from vidgen.studio.projects import Project, canvas_size
+from vidgen.studio.reels import find_reel
 from vidgen.studio.results import Word, new_result, option, results_of
 from vidgen.studio.state import Studio
+from vidgen.studio.vehicles import Place, VehiclePaint, noting_misses, places_of_vehicle
 from vidgen.types import DaylightName
 
 OWN_LOOK = "clip"
 _ANNOTATIONS = "annotations"
+_MAX_PAINTS = 50
+_ONLY_OF_STREET = ("light", "weather", "annotations", "keeps_frames", "like")
 
 
 class StreetSettings(Document):
-    """The options of `vidgen translate street`."""
+    """The options of `vidgen translate` for a street model."""
 
+    model: Literal["street-hd", "street"] = "street"
+    paints: list[VehiclePaint] = Field(default_factory=list, max_length=_MAX_PAINTS)
     seed: int = Field(default=0, ge=0, lt=2**31)
     light: DaylightName | None = None
     weather: str | None = Field(default=None, max_length=40)
@@ -45,6 +51,14 @@ class StreetSettings(Document):
     num_frames: int | None = Field(default=None, ge=1)
     """Only so many, from the start."""
     label_encoding: str | None = None
+
+    @model_validator(mode="after")
+    def _suits_model(self) -> Self:
+        if self.model == STREET and self.paints:
+            raise ValueError("only the model street-hd can paint vehicles")
+        if self.model != STREET and (name := next((name for name in _ONLY_OF_STREET if getattr(self, name)), None)):
+            raise ValueError(f"only the model street has the setting {name}")
+        return self
 
     @field_validator("weather")
     @classmethod
@@ -69,6 +83,19 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
     def list_tables() -> list[str]:
         """The included label tables that can show a street."""
         return sorted(name for name in labels.NAMES if is_street(labels.named(name).names))
+
+    @app.post("/api/projects/{name}/reels/{reel}/vehicle")
+    def find_vehicle(name: str, reel: str, click: Place) -> list[Place]:
+        """The `places` of a paint, for a click on the canvas of a reel of label maps."""
+        project = studio.projects.get(name)
+        found = find_reel(project, reel)
+        if found.kind == "pictures":
+            raise InputError(f"{found.title}: holds footage, not label maps")
+        maps = studio.clip(found.path, found.kind, reader="vehicles")
+        file = project.instances if found.result is None else found.path.with_suffix(".instances.mkv")
+        scale = max(maps.size) / max(canvas_size(maps.size))
+        place = Place(x=int(click.x * scale), y=int(click.y * scale), frame=click.frame)
+        return places_of_vehicle(place, maps, studio.clip(file, "labels", reader="vehicles") if file.is_file() else None)
 
     @app.post("/api/projects/{name}/street")
     def make_street(name: str, body: StreetSettings) -> dict[str, Any]:
@@ -140,13 +167,16 @@ def _translate(
         "backend": "torch",
     }
     words = [word for name, value in options.items() if value is not None for word in option(name, value)]
+    paints = tuple(text for paint in settings.paints for text in paint.options)
+    words += [word for text in paints for word in option("paint", text)]
 
-    model = Model.load(STREET, threads=studio.threads)
+    model = Model.load(settings.model, threads=studio.threads)
     if look is not None:
         model = street_like(look, model=model)
     inputs = model.open(maps, instances=given_instances, frames=frames, end=f"{num_frames}f" if cut else None)
     table = None if settings.label_encoding is None else labels.named(settings.label_encoding)
-    translation = model.translate(inputs, seed=settings.seed, table=table, light=settings.light, weather=settings.weather)
+    chosen = Options(seed=settings.seed, table=table, light=settings.light, weather=settings.weather, paints=paints)
+    translation = model.translate(inputs, options=chosen)
     draft = Draft(inputs.main.size, float(inputs.main.frame_rate), num_frames)
     job.draft = lambda: {**studio.drafts.keep(draft).describe(), "before": reel, "settings": settings.model_dump()}
 
@@ -154,6 +184,7 @@ def _translate(
         new_result(project, job, "street", before=reel, settings=settings.model_dump()) as (path, record),
         durable.scratch_folder(path.parent) as scratch,  # a street that is stopped here is not continued
         progress.task("making the street", num_frames) as update,
+        noting_misses(paints) as missed,
     ):
 
         def report(num_done: int) -> None:
@@ -161,7 +192,7 @@ def _translate(
                 project.update(label_encoding=settings.label_encoding)
             update(num_done)
 
-        record(["translate", STREET, maps, *words, *cut, "-o"])
+        record(["translate", settings.model, maps, *words, *cut, "-o"])
         annotations = scratch / _ANNOTATIONS if settings.annotations else None
         translation.save(
             scratch / path.name,
@@ -174,6 +205,8 @@ def _translate(
             _write_archive(annotations, path.with_suffix(".annotations.zip"))
         with durable.replacing(path) as temporary:
             durable.operations.replace(scratch / path.name, temporary)
+    unpainted = [paint for paint in settings.paints if missed.issuperset(paint.options)]
+    job.result = {**job.result, "unpainted": [paint.model_dump() for paint in unpainted]}
 
 
 def _write_archive(folder: Path, path: Path) -> None:

@@ -102,7 +102,7 @@ async def received_files(request: Request) -> AsyncIterator[list[Upload]]:
             uploads.append(Upload(path, place.name, " ".join(place.parent.parts)))
         if await body.has_more():
             raise InputError("the upload is longer than its declared file sizes; drop the files again")
-        yield without_side_files(uploads)
+        yield uploads
 
 
 def _scratch_folder(request: Request) -> AbstractContextManager[Path]:

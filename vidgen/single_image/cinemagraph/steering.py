@@ -153,7 +153,7 @@ def steered_motion(
     contents = contents or PhotoContents(photo.pixels)
     scale = np.divide(photo.size, original.size, dtype=np.float32)[::-1]
     check_arrows([Arrow(*arrow) for arrow in steering.arrows], original.size, speed)
-    disparity = None if steering.depth is None else read_disparity(steering.depth, photo.size, lambda: _sky_and_ground(contents))
+    disparity = None if steering.depth is None else given_disparity(steering.depth, contents)
     frozen = None
     if steering.freeze is not None:
         frozen = resize_regions(read_mask(steering.freeze, original.pixels, allow_empty=True).view(np.uint8), photo.size) > 0
@@ -254,7 +254,7 @@ def steered_regions(
     """
     _checked_pointers(steering, original)  # before any network runs
     if steering.mask is not None:
-        may_be_empty = steering.camera not in ("auto", "none") or may_stand or bool(steering.arrows or steering.pointers)
+        may_be_empty = steering.needs_camera or may_stand or bool(steering.arrows or steering.pointers)
         regions = resize_regions(read_regions(steering.mask, original.pixels, allow_empty=may_be_empty), photo.size)
         needs_kinds = steering.only or (not steering.arrows and steering.velocity is None)
         if needs_kinds and np.isin(regions, (RegionKind.STILL, RegionKind.PAINTED)).all():
@@ -324,6 +324,11 @@ def _wants_camera(steering: Steering, contents: PhotoContents, motion: PhotoMoti
     only_stills = not steering.only and steering.mask is None and all(movement == "still" for _, movement in steering.pointers)
     is_directed = bool(steering.arrows) or steering.velocity is not None
     return only_stills and not is_directed and moves_too_little(contents, motion)
+
+
+def given_disparity(depth: Path | str | np.ndarray, contents: PhotoContents) -> np.ndarray:
+    """Read the user's depth map of a photo; see `read_disparity`."""
+    return read_disparity(depth, contents.size, lambda: _sky_and_ground(contents))
 
 
 def _sky_and_ground(contents: PhotoContents) -> list[np.ndarray]:

@@ -2,9 +2,11 @@
 
 import { animate } from "./animate.js";
 import { check } from "./check.js";
+import { depth } from "./depth.js";
 import { draw } from "./draw.js";
 import { edit } from "./edit.js";
 import { UNKNOWN } from "./grid.js";
+import { learn } from "./learn.js";
 import { loop } from "./loop.js";
 import { result } from "./result.js";
 import { select } from "./select.js";
@@ -14,7 +16,7 @@ import { street } from "./street.js";
 import { $, all, guarded, say } from "./ui.js";
 import { chooseTool, enter, modes, offers, openProject, route, saver, showGhosts, snap, state, tools, view } from "./workspace.js";
 
-Object.assign(modes, { start, select, edit, animate, loop, street, check, result, draw });
+Object.assign(modes, { start, select, edit, animate, depth, loop, street, learn, check, result, draw });
 
 addEventListener("updated", () => {
   const { project, mode } = state;

@@ -7,7 +7,7 @@ import { $, capitalized, guarded, make } from "./ui.js";
 import { spotlight } from "./view.js";
 import { showCommand, watchVideo, watching } from "./watch.js";
 import { setWipe } from "./wipe.js";
-import { announce, canBeChecked, isWorking, reelOf, route, state, view } from "./workspace.js";
+import { announce, canBeChecked, enter, isWorking, reelOf, route, state, view } from "./workspace.js";
 
 const NUM_LANES = 2; // of findings above the thumbnails
 const LANE_PIXELS = 10;
@@ -66,6 +66,7 @@ function showRanking() {
     const onclick = guarded(() => choose(reel).then(measure));
     return make("button", { ariaPressed: reel.id === chosen.id, onclick }, reel.title, make("small", {}, points(checkOf(reel.id))));
   };
+  $("pair-offer").hidden = state.project.videos.length !== 2;
   $("ranking").hidden = candidates().length < 2;
   $("winner").textContent = checks.ranking?.conclusion ?? "";
   $("ranks").replaceChildren(...[...checks.videos.map(({ id }) => reelOf(id)).filter(Boolean), ...unchecked].map(entry));
@@ -125,5 +126,6 @@ export const check = {
   },
 };
 
+$("to-learn").onclick = guarded(() => enter("learn"));
 $("measure").onclick = measure;
 $("fix").onclick = () => begin(`deflicker?${new URLSearchParams({ video: chosen.id })}`);

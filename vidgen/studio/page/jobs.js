@@ -8,7 +8,8 @@ const POLL_MS = 400;
 const FILE_NAME = /( in| of| at)? (\/|\w:\\|\S+\.\w{3}).*/; // at the end of what a command reports
 const TITLES = {
   spread: "Tracking", learn: "Training", film: "Saving the video", street: "Making the street", check: "Checking",
-  deflicker: "Fixing flicker", clip_loop: "Making the loop", variation: "Making a variation",
+  deflicker: "Fixing flicker", clip_loop: "Making the loop", variation: "Making a variation", change: "Learning the change",
+  apply: "Applying the change",
 };
 const duration = (seconds) =>
   seconds < 90 ? `${Math.ceil(seconds)} s` : seconds < 5400 ? `${Math.round(seconds / 60)} min` : `${(seconds / 3600).toFixed(1)} h`;
@@ -17,10 +18,11 @@ const bars = new Map(); // of each piece of work that is under way; the status b
 let following = Promise.resolve();
 
 function drawProgress() {
-  const { what, done, total, seconds_left: left, stop } = [...bars.values()].at(-1) ?? {};
+  const bar = [...bars.values()].at(-1) ?? {};
+  const { done, total, stop } = bar;
   $("job").hidden = !stop;
   $("stop").onclick = guarded(() => stop());
-  $("stage").textContent = `${what}${left ? `, ${duration(left)} left` : ""}`;
+  $("stage").textContent = stageOf(bar);
   if (total && done < total) $("progress").value = done / total;
   else $("progress").removeAttribute("value");
 }
@@ -36,17 +38,23 @@ export function hideProgress(owner) {
 }
 
 // A training takes the time that it was given.
-function byTheClock({ seconds }) {
-  const total = 60 * $("minutes").value;
-  return { done: seconds, total, seconds_left: Math.max(0, total - seconds) };
+const byTheClock = (seconds, total) => ({ done: seconds, total, seconds_left: Math.max(0, total - seconds) });
+
+// What a job is doing, and how far it is.
+export function progressOf({ kind, seconds, draft, progress: reported }) {
+  let progress = reported;
+  if (kind === "learn") progress = byTheClock(seconds, 60 * $("minutes").value);
+  else if (seconds < draft?.training_seconds) progress = byTheClock(seconds, draft.training_seconds);
+  const what = progress.what ? capitalized(progress.what.replace(FILE_NAME, "")) : (TITLES[kind] ?? "Working");
+  return { ...progress, what };
 }
+
+export const stageOf = ({ what, seconds_left: left }) => `${what}${left ? `, ${duration(left)} left` : ""}`;
 
 // Shows a job until it ends or the user goes elsewhere. Returns whether it succeeded.
 export async function follow(job, { poll, stop, isShown }) {
   while (job?.state === "running" && isShown()) {
-    const progress = job.kind === "learn" ? byTheClock(job) : job.progress;
-    const what = progress.what ? capitalized(progress.what.replace(FILE_NAME, "")) : (TITLES[job.kind] ?? "Working");
-    showProgress(poll, { ...progress, what }, stop);
+    showProgress(poll, progressOf(job), stop);
     await sleep(POLL_MS);
     try {
       job = await poll();

@@ -53,7 +53,7 @@ const showResults = guarded(async () => {
 export const start = {
   async enter() {
     const [commands] = await Promise.all([read("api/commands"), showProjects()]);
-    const draw = card("Draw with a model", "Paint a street or a sketch, and the image follows.", () => enter("draw", ":street"));
+    const draw = card("Draw with a model", "Paint a street or a sketch, and the image follows.", () => enter("draw", ":street-hd"));
     const drive = commands.find(({ name }) => name === "generate-drive");
     Object.assign($("generate"), { hidden: !drive, onclick: guarded(() => showForm(drive, TITLES[drive.name], showResults)) });
     $("commands").replaceChildren(draw, ...commands.filter((command) => command !== drive && command.name !== "animate").map(commandCard));

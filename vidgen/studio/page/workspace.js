@@ -38,15 +38,16 @@ export const canBeChecked = ({ has_maps: hasMaps, frames }) => !hasMaps && frame
 export function offers() {
   const { videos, has_maps: hasMaps, frames, is_drive: isDrive, mayBeDrive, job, spread, reels } = state.project;
   const anywhere = { check: reels.some(canBeChecked), result: savedReels().length > 0 };
-  if (videos.length) return anywhere;
+  if (videos.length) return videos.length === 2 ? { learn: true, ...anywhere } : anywhere;
   if (hasMaps) return { street: true, ...anywhere };
-  if (frames === 1) return { animate: true, select: true, edit: spread, ...anywhere };
+  if (frames === 1) return { animate: true, depth: true, select: true, edit: spread, ...anywhere };
   const street = isDrive || mayBeDrive || job?.kind === "street" ? { street: true } : {};
-  return { select: true, edit: spread, loop: true, ...street, ...anywhere };
+  return { select: true, edit: spread, loop: true, ...street, learn: true, ...anywhere };
 }
 
 function firstMode() {
-  const { videos, has_maps: hasMaps, spread, frames, painted } = state.project;
+  const { videos, has_maps: hasMaps, has_change: hasChange, spread, frames, painted } = state.project;
+  if (hasChange && offers().learn) return "learn";
   if (videos.length) return "check";
   if (hasMaps) return "street";
   return spread ? "edit" : frames === 1 && !painted.length ? "animate" : "select";

@@ -60,14 +60,14 @@ nav:
       - Use vidgen from PyTorch: pytorch.md
       - Coming from vid2vid: migrating.md
   - Streets:
-      - Streets from label maps: recipes/streets.md
-      - Draw a sharp street with vid2vid: recipes/street-hd.md
-      - Draw every pixel with vid2vid: recipes/street-gan.md
+      - "street-hd: the vid2vid network": recipes/street-hd.md
+      - "street: the renderer": recipes/streets.md
       - Generate a drive: recipes/drives.md
       - Weather and ground truth: recipes/weather.md
       - Your own drive in any weather: recipes/own-drive.md
       - Train on your footage: recipes/street-training.md
       - Label a drive: recipes/label-drives.md
+      - Earlier street models: recipes/street-gan.md
   - Photos and loops:
       - Animate a photo: recipes/photos.md
       - Loop a clip, or learn it: recipes/clips.md

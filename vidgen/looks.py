@@ -17,11 +17,12 @@ from vidgen import durable, progress
 from vidgen.data.photo_sets.files import Name
 from vidgen.data.photo_sets.looks import Look, look_of_pixels
 from vidgen.data.photo_sets.roles import role_by_name
-from vidgen.errors import CheckpointError, ConfigError, InputError, OutputError
+from vidgen.errors import CheckpointError, InputError, OutputError
 from vidgen.imaging.conditions import resize_image
 from vidgen.imaging.masks import grown
 from vidgen.inference.backends.choice import cache_folder
 from vidgen.inference.model import Model
+from vidgen.inference.options import needs_renderer
 from vidgen.inference.street.model import STREET, StreetModel
 from vidgen.media import images, paths
 from vidgen.media.frames import files_read, list_sources, open_source
@@ -105,9 +106,7 @@ def street_model(model: Model | None, option: str) -> StreetModel:
     """Return the street model that an option needs; by default the included one."""
     model = model or Model.load(shipped()[STREET])
     if not isinstance(model, StreetModel):
-        raise ConfigError(
-            f"`{option}`: is for street models, but {model.path} is another kind of model", hint="use the included model: street"
-        )
+        raise needs_renderer(option, model.path)
     return model
 
 

@@ -105,7 +105,7 @@ def test_an_impossible_drive_is_refused(wrong):
 def test_the_command_writes_both_maps_exactly_and_names_the_next_one(out, instances, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     assert main(f"data drive -o {out} --seconds 0.2 --fps 10 --size 192x96".split()) == 0
-    assert f"translate street {out} --instances {instances}" in capsys.readouterr().out
+    assert f"translate street-hd {out} --instances {instances}" in capsys.readouterr().out
     for truth, labels, ids in zip(SMALL.frames(2), *(open_source(one, kind="labels") for one in (out, instances)), strict=True):
         assert np.array_equal(labels.pixels, TABLE.colorize(truth.labels))
         assert np.array_equal(ids.pixels, truth.instances)

@@ -60,6 +60,7 @@ SHORT_RUN = (
 SUBSTITUTIONS = (
     (r"--pairs \d+", "--pairs 2 --size 128x64 --seconds 0.6 --fps 10"),
     (r"^(vidgen train (data/drives|my_drive) .*?)( --time-limit \S+)?$", rf"\1 {SHORT_RUN}"),
+    (r"(--init street-hd .*)\[(\{.*?\}), \{.*?\}\]", r"\1[\2]"),  # it has one scale
     (r"=0:70 (.*)=70:80", r"=0:7 \1=7:9 data.width=128 data.height=64"),
     (r"--resume --steps \d+", "--resume --steps 3"),
     (r"--time-limit \d+[hm]", "--time-limit 2s"),

@@ -98,7 +98,7 @@ def test_light_is_for_streets_and_has_four_names(included):
     assert day > 2 * night
     with pytest.raises(ConfigError, match="`light` noon: expected one of day, overcast, dusk, night"):
         included.session(SIZE, light="noon")
-    with pytest.raises(ConfigError, match="is for street models"):
+    with pytest.raises(ConfigError, match="`light`: is only for the model street"):
         vidgen.load("street-world").session((128, 256), light="day")
 
 
@@ -106,7 +106,7 @@ def test_light_is_for_streets_and_has_four_names(included):
 def test_the_look_ahead_is_for_streets_and_is_bounded(included):
     with pytest.raises(ConfigError, match="`look_ahead` 60: expected 0 to 10 seconds"):
         list(included.translate(maps(), options=Options(look_ahead_seconds=60)))
-    with pytest.raises(ConfigError, match="`look_ahead`: is for street models"):
+    with pytest.raises(ConfigError, match="`look_ahead`: is only for the models street-hd and street"):
         list(vidgen.load("street-world").translate(maps(), options=Options(look_ahead_seconds=1)))
 
 

@@ -33,7 +33,7 @@ REPOSITORY = Path(__file__).resolve().parents[2]
 WINDOW = (1100, 720)
 OF_THE_MANUAL = (
     "vidgen translate street demo/segmentation.mkv --weather sun,rain,snow -o street.mp4",
-    "vidgen translate street-gan demo/segmentation.mkv --explain -o parts.mp4",
+    "vidgen translate street-hd demo/segmentation.mkv --explain --end 32f -o parts.mp4",
 )
 
 
@@ -78,9 +78,9 @@ def findings(folder: Path, picture: Path) -> None:
 
 
 def network(folder: Path, picture: Path) -> None:
-    """Show the parts from which vid2vid makes its frames."""
+    """Show the parts from which vid2vid makes its frames, once it has a past."""
     video = open_source(folder / "parts.mp4")
-    save_animation([frame.pixels for frame in video], float(video.frame_rate), 1280, picture)
+    save_animation([frame.pixels for frame in video][2:], float(video.frame_rate), 1280, picture)
 
 
 def main() -> None:
@@ -91,7 +91,8 @@ def main() -> None:
     parser.add_argument("--demo", type=Path, default=REPOSITORY / "demo", help="the folder that `vidgen demo` wrote")
     options = parser.parse_args()
     readme = (REPOSITORY / "README.md").read_text(encoding="utf-8")
-    commands = dict(zip(makers, [*re.findall(r"(?m)^vidgen .* demo/.*", readme), *OF_THE_MANUAL], strict=True))
+    of_the_readme = re.findall(r"(?m)^vidgen (?:translate street-hd|animate|report) .*", readme)
+    commands = dict(zip(makers, [*of_the_readme, *OF_THE_MANUAL], strict=True))
     for name in options.only:
         with tempfile.TemporaryDirectory() as scratch:
             folder = Path(scratch)

@@ -39,7 +39,7 @@ _GROUPS: Mapping[str, Mapping[str, str]] = {
 _SHARED_GROUPS = {"Speed and hardware": "device precision threads backend compile"}
 
 _SUGGESTIONS = {
-    "street drive": "translate street LABELS -o street.mp4",
+    "street drive": "translate street-hd LABELS -o street.mp4",
     "upscale enlarge sr": "super-resolve PHOTO -o large.png",
     "loop cinemagraph animation": "animate PHOTO_OR_CLIP --loop",
     "blur anonymize": "edit CLIP --blur faces",

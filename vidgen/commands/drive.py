@@ -166,7 +166,7 @@ class GenerateDrive(Task):
         rate = "" if self.out.suffix.lower() == ".mkv" else f" --fps {self.fps:g}"
         return (
             f"Wrote {result['frames']} frames. To make a video of them:\n"
-            f"vidgen translate street {quoted(self.out)} --instances {quoted(self._instances())}{rate} -o street.mp4"
+            f"vidgen translate street-hd {quoted(self.out)} --instances {quoted(self._instances())}{rate} -o street.mp4"
         )
 
     def _instances(self) -> Path:

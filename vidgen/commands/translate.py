@@ -71,12 +71,12 @@ def _split_commas(given: Any) -> Any:
 class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     """Make a street of label maps, or run a model of your own.
 
-    MODEL is a run folder, a weights file, or the name of an included model: 'street' makes a drive from any segmentation video of
-    a street, or gives a filmed drive another weather. 'vidgen models list' lists the others.
+    MODEL is a run folder, a weights file, or the name of an included model. street-hd is the vid2vid network: fast, trainable and
+    live. street is the renderer: weather, night and ground truth. 'vidgen models list' lists the others.
     """
 
     examples = (
-        "vidgen translate street segmentation.mkv -o town.mp4\n"
+        "vidgen translate street-hd segmentation.mkv -o town.mp4\n"
         "vidgen translate street segmentation.mkv -o dusk.mp4 --light dusk --weather rain --end 2f\n"
         "vidgen translate runs/street labels.mkv -o street.mp4 --side-by-side\n"
         "vidgen translate runs/street 'clips/*.mkv' -o results --skip-existing"
@@ -102,39 +102,39 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     [default: next to the input; for a run folder, in its results/]"""
     open_: Open = False
     like: Annotated[tuple[Source, ...], Option("DRIVE", several="all")] = ()
-    """For street models: copy the buildings, weather and light of this drive, or folder of photos; repeatable."""
+    """For the model street: copy the buildings, weather and light of this drive, or folder of photos; repeatable."""
     frames: Annotated[Source | None, Option("DRIVE", several="each")] = None
-    """For street models: keep this filmed or rendered drive, which the label maps show, and change its weather, light and look."""
+    """For the model street: keep this drive, which the label maps show, and change its weather, light and look."""
     light: DaylightName | None = None
-    """For street models: the time of day.  [default: that of the photos]"""
+    """For the model street: the time of day.  [default: that of the photos]"""
     weather: Annotated[tuple[str, ...], pydantic.BeforeValidator(_split_commas), Option("KIND[:STRENGTH]")] = ()
-    """For street models: sun, rain, fog, snow or none, with a strength such as fog:0.5. Several, such as rain,fog, give a video
-    each."""
+    """For the model street: sun, rain, fog, snow or none, with a strength such as fog:0.5. Several, such as rain,fog, give a
+    video each."""
     photos: Annotated[bool, Option(several="all")] = False
-    """For street models: INPUT is a data set of photos. Each keeps its name, size and folder, and annotations are carried over.
-    A range such as fog:0.2-0.8 picks a random strength for each photo."""
+    """For the model street: INPUT is a data set of photos. Each keeps its name, size and folder, and annotations are carried
+    over. A range such as fog:0.2-0.8 picks a random strength for each photo."""
     random_weather: Annotated[bool, Option(several="all")] = False
     """With --photos: pick a random weather for each photo, instead of making a data set for each weather."""
     annotations: Annotated[Path | None, Option("FOLDER", several="./")] = None
-    """For street models: also write the frames with their labels, instances, depth, flow and coco.json."""
+    """For the model street: also write the frames with their labels, instances, depth, flow and coco.json."""
     annotation_format: Annotated[tuple[str, ...], pydantic.BeforeValidator(_split_commas), Option("FORMAT")] = ()
     """Also write the annotations as yolo, mot, cityscapes or coco (with polygons), or as several, such as yolo,mot."""
     min_box_size: Annotated[Count | None, Option("PIXELS")] = None
     """With --annotation-format: leave out boxes whose longer side has fewer pixels than this.  [default: 10]"""
     depth: Annotated[Source | None, Option("INPUT", several="each")] = None
-    """For street models: a simulator's depth maps, in place of the estimate."""
+    """For the model street: a simulator's depth maps, in place of the estimate."""
     depth_encoding: Annotated[str | None, Option("UNIT")] = None
     """Unit of the depth maps: m, cm, mm, km, kitti, carla, carla-gray, carla-log, relative, or meters per unit. For distances along
     the rays, add the field of view, as in m-ray:90.  [default: auto]"""
     look_ahead: Annotated[float | None, pydantic.Field(ge=0), Option("SECONDS")] = None
     """For street-hd and street: how far to read ahead, to plan the objects.  [default: 0.5 and 2]"""
     fov: Annotated[float | None, pydantic.Field(ge=10, le=150), Option("DEGREES")] = None
-    """For street models: the camera's horizontal field of view.  [default: estimated]"""
+    """For the model street: the camera's horizontal field of view.  [default: estimated]"""
     camera_height: Annotated[float | None, pydantic.Field(ge=0.3, le=25), Option("METERS")] = None
-    """For street models: the camera's height above the road.  [default: estimated]"""
+    """For the model street: the camera's height above the road.  [default: estimated]"""
     paint: Annotated[tuple[str, ...], Option("X,Y[@FRAME]=COLOR")] = ()
-    """For street-hd: the paint of the vehicle at this pixel of the first frame, or of another frame; repeatable. COLOR is a name
-    such as red, or #rrggbb."""
+    """For the model street-hd: the paint of the vehicle at this pixel of the first frame, or of another frame; repeatable. COLOR
+    is a name such as red, or #rrggbb."""
     first_frame: Annotated[Path | None, Option(several="each")] = None
     """Image or video to continue, or an image model that generates the first frame."""
     label_encoding: Annotated[str | None, Option(ENCODINGS)] = None
@@ -197,7 +197,7 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
 
     def check(self) -> None:
         """Check that the model comes first and that the sheet can be written."""
-        if str(self.model) == "street" and not self.clips and self.inputs is None:
+        if str(self.model) in ("street-hd", "street") and not self.clips and self.inputs is None:
             raise ConfigError("no input given", hint="add label maps; 'vidgen data drive -o drive.mkv' makes some")
         super().check()
         from vidgen.commands.inputs import check_order

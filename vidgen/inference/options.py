@@ -6,7 +6,7 @@ from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import Any
 
-from vidgen.errors import ConfigError
+from vidgen.errors import ConfigError, printable
 from vidgen.inference.session import WorkSize
 from vidgen.inference.styles import StyleAssignment
 from vidgen.media.labels import LabelTable
@@ -82,4 +82,10 @@ def refuse_options(model: Path, **given: Any) -> None:
         if name not in _STREET_KEYWORDS:
             raise TypeError(f"unexpected keyword argument {name!r}")
         if value is not None:
-            raise ConfigError(f"`{name}`: is for street models, but {model} is another kind of model")
+            raise needs_renderer(name, model)
+
+
+def needs_renderer(option: str, model: Path) -> ConfigError:
+    """Return the error for an option of the renderer that was given to another model."""
+    owners = "the models street-hd and street" if option == "look_ahead" else "the model street"
+    return ConfigError(f"`{option}`: is only for {owners}", hint=f"use street in place of {printable(model.stem)}")

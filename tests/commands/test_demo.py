@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import base64
+import html
 import re
+import shlex
 from pathlib import Path
 
 import numpy as np
@@ -45,6 +47,11 @@ def test_the_demo_shows_the_three_jobs_without_training(tmp_path: Path) -> None:
     assert [section.count("<video src=") for section in sections] == [2, 1, 2]
     assert all(section.index("<h2") < section.index("<video") < section.index("<p>") for section in sections)
     assert "vidgen studio" in page
+    lines = [
+        shlex.split(line) for block in re.findall(r"(?s)<pre.*?>(.*?)</pre>", page) for line in html.unescape(block).splitlines()
+    ]
+    inputs = [word for words in lines for word in words[: words.index("-o")] if Path(word).suffix]
+    assert (len(inputs), [name for name in inputs if not Path(name).is_file()]) == (7, [])
     assert re.search(r"found flicker from .*, and boiling", sections[2])
     for name in ("translated.mp4", "lake.mp4"):
         assert answer(evaluate(tmp_path / "demo" / name, consistency=False))[0].startswith("Steady")

@@ -58,12 +58,12 @@ def test_a_street_in_any_table_is_the_same_street(name):
 def test_ids_that_the_model_also_has_are_not_misread_and_one_line_says_so(caplog):
     assert street("carla_13").max() < labels.CAMVID.num_classes
     reader = LabelReader(labels.CAMVID)
-    with caplog.at_level(logging.INFO):
+    with caplog.at_level(logging.DEBUG, "vidgen.media.label_recognition"):
         found = [reader.read(Frame(in_red(street("carla_13")), 0, "map")) for _ in range(2)]
     assert np.array_equal(found, [street("camvid")] * 2)
-    (line,) = caplog.messages
-    assert "read as carla_13" in line
-    assert "vehicle -> car" in line
+    note, detail = caplog.records
+    assert (note.levelname, "read as carla_13" in note.message) == ("INFO", True)
+    assert (detail.levelname, "vehicle -> car" in detail.message) == ("DEBUG", True)
     assert all(record.once for record in caplog.records)
 
 

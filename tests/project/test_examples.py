@@ -27,6 +27,8 @@ import torch
 from flow.files import write_flow
 from tests.conftest import REPOSITORY
 from tests.labeling.test_words import boxes, detector, film  # noqa: F401
+from tests.media_clips import smooth_frames
+from tests.media_clips import write_clip as write_footage
 from tests.networks.test_hed import line_detector
 from tests.study_people import answers_to, confused, prefers, study_in
 from tests.training.test_preflight import write_nvidia_layout
@@ -379,7 +381,7 @@ def test_the_readme_can_be_typed_from_top_to_bottom(
         type_line(line, capsys)
     (code,) = re.findall(r"(?ms)^```python\n(.*?)^```", (REPOSITORY / "README.md").read_text(encoding="utf-8"))
     exec(code, {})
-    assert {"street.mp4", "lake.mp4", "report.html", "drive.mp4"} <= {path.name for path in Path().iterdir()}
+    assert {"street.mp4", "lake.mp4", "report.html", "drive.mp4", "restored.mp4"} <= {path.name for path in Path().iterdir()}
 
 
 PAGES = sorted(path for path in (REPOSITORY / "docs").rglob("*.md") if commands_of(path))
@@ -409,6 +411,11 @@ def _write_inputs_of(page: str) -> None:
     for name, source in copies.get(page, {}).items():
         Path(name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(source, name)
+    if page in ("README", "paired-video"):
+        clean = smooth_frames(8, HEIGHT, WIDTH)
+        Path("demo").mkdir(exist_ok=True)
+        for name, divisor in (("clean", 1), ("noisy", 2), ("other", 3)):
+            write_footage(Path(f"demo/{name}.mp4"), [frame // divisor for frame in clean])
     if page == "training":
         for number, frame in enumerate(Street(1, HEIGHT, WIDTH, FPS, 0.1).frames(9)):
             images.write_png(Path(f"my_drive/images/{number}.png"), frame.image)

@@ -52,6 +52,7 @@ _OTHERS = {CLIP, PAINTED, "LICENSE", "drive.paint", "again.mp4", "again.mp4.json
 _OF_TOUR = {
     *("instances.mkv", "segmentation.mkv", "segmentation.mkv.table.json", "segmentation.mkv.scene.json"),
     *("translated.mp4", "translated.mp4.json", "lake.jpg", "lake.mp4", "flicker.mp4", "heat.mp4"),
+    *("clean.mp4", "noisy.mp4", "other.mp4"),
 }
 _OF_EARLIER_TOURS = {
     *("rain.mp4", "flash.mp4"),
@@ -190,11 +191,9 @@ def _write_page(out: Path, trained: dict[str, Any]) -> None:
         payload={"players": {"main": {"times": clips.times, "cuts": []}}},
         scores=[],
         commands=(
-            "vidgen label mine/clip.mp4 # writes a frame to paint\n"
-            "vidgen label mine/clip.mp4 mine/clip.paint/NUMBER.png\n"
-            "vidgen train mine/clip.mp4\n"
-            f"vidgen edit-labels {quoted(out / 'run')} {quoted(labels_beside(out / CLIP))} --set-class building:sky"
-            f" -o {quoted(out / 'open.mp4')}"
+            f"vidgen label {quoted(out / CLIP)} {quoted(out / PAINTED)} -o labels.mkv\n"
+            f"vidgen train {quoted(out / CLIP)} -o runs/longer --time-limit 30m\n"
+            f"vidgen edit-labels {quoted(out / 'run')} {quoted(labels_beside(out / CLIP))} --set-class building:sky -o open.mp4"
         ),
     )
     durable.write_text(out / "index.html", page)

@@ -6,6 +6,8 @@ import logging
 from pathlib import Path
 from typing import Any, NamedTuple
 
+import numpy as np
+
 import vidgen
 from vidgen import durable, progress
 from vidgen.commands.drive import drive
@@ -15,6 +17,7 @@ from vidgen.media.frames import open_sink, open_source
 from vidgen.pages import players, templates
 from vidgen.pages.findings import with_heat
 from vidgen.single_image.cinemagraph.steering import Steering
+from vidgen.system.platforms import quoted
 
 log = logging.getLogger(__name__)
 
@@ -24,6 +27,9 @@ SECONDS = 5
 _FIRST_DRIVE = 15
 """The seed of a drive with an open view."""
 _EXAMPLES = Path(vidgen.__file__).parent / "data" / "examples"
+_EXPOSURE, _NOISE_LEVELS = 0.4, 8
+"""Of the clips that a model is to restore."""
+_NUM_OTHER_FRAMES = 24
 
 
 class Job(NamedTuple):
@@ -31,7 +37,7 @@ class Job(NamedTuple):
 
     Attributes:
         videos: by their captions. They play together.
-        command: how to do the same with other files.
+        command: does the same, in the folder in which the demo was started.
     """
 
     title: str
@@ -48,7 +54,7 @@ def tour(out: Path, seed: int, max_video_bytes: float) -> None:
     photo = _photo(out)
     log.info("3 of 3: evaluating a video that flickers")
     flicker = _flicker(out)
-    _write_page(out / "index.html", [street, photo, flicker], max_video_bytes)
+    _write_page(out / "index.html", [street, photo, flicker], _pair_to_learn(out, seed), max_video_bytes)
 
 
 def _street(out: Path, seed: int) -> Job:
@@ -60,8 +66,8 @@ def _street(out: Path, seed: int) -> Job:
     return Job(
         "Turn a segmentation video into a street",
         {"the result": video, "its label maps": maps},
-        "The vid2vid model street-hd drew each frame from its label map and from the frame before it.",
-        "vidgen translate street-hd labels.mkv -o street.mp4",
+        "The vid2vid network street-hd drew each frame from its label map and from the frame before it.",
+        f"vidgen translate street-hd {quoted(maps)} --instances {quoted(instances)} -o street.mp4",
     )
 
 
@@ -72,7 +78,7 @@ def _photo(out: Path) -> Job:
         "Animate a photo",
         {"the result": video},
         "One photo became a seamless loop, in which the lake ripples and the clouds drift.",
-        "vidgen animate photo.jpg --loop -o loop.mp4",
+        f"vidgen animate {quoted(photo)} --loop -o loop.mp4",
     )
 
 
@@ -86,7 +92,23 @@ def _flicker(out: Path) -> Job:
         "Measure temporal consistency",
         {"the heat map": heat, "a drive with two added faults": video},
         f"vidgen found {found or 'no fault'}.",
-        "vidgen report clip.mp4 -o report.html",
+        f"vidgen report {quoted(video)} -o report.html",
+    )
+
+
+def _pair_to_learn(out: Path, seed: int) -> str:
+    """Write a clip, a dark and noisy copy of it, and other such footage. Return the commands that learn to restore them."""
+    clean, noisy, other = (out / f"{name}.mp4" for name in ("clean", "noisy", "other"))
+    durable.write_bytes(clean, (_EXAMPLES / "walker.mp4").read_bytes())
+    random = np.random.default_rng(seed)
+    for original, copy in ((open_source(clean), noisy), (open_source(out / "translated.mp4", end=f"{_NUM_OTHER_FRAMES}f"), other)):
+        with open_sink(copy, time_base=original.time_base, frame_rate=original.frame_rate, overwrite=True) as sink:
+            for frame in original:
+                darkened = _EXPOSURE * frame.pixels + _NOISE_LEVELS * random.standard_normal(frame.pixels.shape, np.float32)
+                sink.write(darkened.round().clip(0, 255).astype(np.uint8), frame.pts)
+    return (
+        f"vidgen train {quoted(noisy)} --target {quoted(clean)} -o runs/restore --time-limit 3m\n"
+        f"vidgen translate runs/restore {quoted(other)} -o restored.mp4"
     )
 
 
@@ -108,7 +130,7 @@ def _write_heat_maps(video: Path, findings: list[Finding], out: Path) -> None:
             sink.write(pixels, frame.pts)
 
 
-def _write_page(path: Path, jobs: list[Job], max_video_bytes: float) -> None:
+def _write_page(path: Path, jobs: list[Job], training: str, max_video_bytes: float) -> None:
     """Give the videos of each job a player."""
     sections: list[dict[str, Any]] = []
     timing = {}
@@ -118,5 +140,7 @@ def _write_page(path: Path, jobs: list[Job], max_video_bytes: float) -> None:
         videos = [{"name": caption, "color": None, "uri": clips.uri(caption)} for caption in sources]
         sections.append({**job._asdict(), "key": f"job-{number}", "videos": videos})
         timing[f"job-{number}"] = {"times": clips.times, "cuts": []}
-    page = templates.render("tour.html.j2", version=vidgen.__version__, jobs=sections, payload={"players": timing})
+    page = templates.render(
+        "tour.html.j2", version=vidgen.__version__, jobs=sections, training=training, payload={"players": timing}
+    )
     durable.write_text(path, page)

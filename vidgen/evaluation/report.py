@@ -198,6 +198,14 @@ class Finding(_Part):
         name = KINDS[self.kind].title if self.kind in KINDS else self.kind
         return printable(name if self.label is None else f"{name} ({self.label})")
 
+    def __str__(self) -> str:
+        """Such as "flicker: severe, from 0.42 to 1.04 s, worst in frame 17"."""
+        return f"{self.title}: {self.severity}, from {self.start:.2f} to {self.end:.2f} s, worst in frame {self.worst_frame}"
+
+    def __repr__(self) -> str:
+        """The same, so that a list of findings can be read; `model_dump` has all fields."""
+        return f"<Finding {self}>"
+
     def heat_map(self) -> np.ndarray:
         """`heat` as float32 [h,w] in 0..1."""
         return np.array(list(zip(*self.heat, strict=False)), np.float32).T / MAX_HEAT

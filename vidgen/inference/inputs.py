@@ -96,7 +96,7 @@ def check_further(inputs: Sequence[FileInput], main: str, named: Mapping[str, An
     missing = next((item for item in inputs[1:] if item.name not in named), None)
     if missing is not None and missing.kind == "instances" and inputs[0].kind == "labels":
         way = "each connected area of a class counts as one object" if reads_areas else "the model tells the objects apart"
-        log.info("%s: without instance maps, %s, except in panoptic maps", main, way, extra=ONCE)
+        log.debug("%s: without instance maps, %s, except in panoptic maps", main, way, extra=ONCE)
     elif missing is not None:
         raise InputError(f"{main}: this model also needs {missing.description}", hint=f"`further` {missing.name}=PATH")
 

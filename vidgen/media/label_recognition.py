@@ -404,7 +404,9 @@ class LabelReader:
         classes = np.array([*(pairs.get(index, rest) for index in range(table.num_classes)), rest])
         targets = (*own.names, "no class")
         changes = _renamings({table.names[index]: targets[classes[index]] for index in seen})
-        log.info("%s: read as %s and mapped to the model's classes by name%s", where, choice.name, changes, extra=ONCE)
+        if self._stated is None:
+            log.info("%s: read as %s; `label_encoding` chooses another table", where, choice.name, extra=ONCE)
+        log.debug("%s: the classes of %s are mapped to the model's by name%s", where, choice.name, changes, extra=ONCE)
         return classes
 
 

@@ -64,8 +64,8 @@ _EDGE_CELLS = 1.0
 """The distance to an object's edge matters mostly within this reach."""
 _NUM_COLOR_SAMPLES = 4096
 """Of each portrait."""
-_SMOOTHNESS_WEIGHTS = (0.25, 0.5)
-"""For the brightness of objects, and for their share of paint."""
+_SMOOTHNESS_WEIGHTS = (0.05, 0.05, 0.05, 0.25, 0.5)
+"""For the three colors of objects, for their brightness, and for their share of paint."""
 _PLAIN_SURFACES = (Surface.SKY, Surface.ROAD, Surface.PAVEMENT, Surface.TERRAIN, Surface.HOOD, Surface.PAINT)
 
 
@@ -205,7 +205,7 @@ def portrait_losses(crops: Crops, textures: Textures, truth: Truth) -> Losses:
         "edges": _mean_where((crops.distance - distance.clamp(-8, 8)).abs(), edge_weights),
         "shadows": 3 * _mean_where((crops.shadow - shadow).abs(), 1 - opacity),
         "colors": 4 * F.smooth_l1_loss(drawn, colors, beta=0.05),
-        "speckles": _roughness(textures.detail) @ colors.new_tensor(_SMOOTHNESS_WEIGHTS),
+        "speckles": torch.cat([_roughness(textures.colors), _roughness(textures.detail)]) @ colors.new_tensor(_SMOOTHNESS_WEIGHTS),
         "light": 0.2 * (found.gain - 1).square().mean() + 0.2 * found.sheen.square().mean(),
     }
 

@@ -40,6 +40,8 @@ class Train(Compute):
     """Run folder.  [default: runs/NAME]"""
     target: Annotated[Path | None, Option("CLIP")] = None
     """Learn to translate CLIP into this clip, which has the same frames as they should look."""
+    upscale: Annotated[Annotated[int, Field(ge=2, le=4)] | None, Option("FACTOR")] = None
+    """Learn to enlarge footage 2, 3 or 4 times, from a reduced copy of CLIP. A target that is larger than CLIP needs no option."""
     texture: bool = False
     """For paired video: also draw texture that the input lacks, such as brush strokes. It trains more slowly."""
     street: bool = False
@@ -73,7 +75,7 @@ class Train(Compute):
     def unused(self) -> Unused:
         """What belongs to several processes, or to paired video."""
         if self.street:
-            yield "with `street`", ("target", "texture")
+            yield "with `street`", ("target", "upscale", "texture")
         if self.hosts == 1:
             yield "without `hosts`", ("rendezvous",)
         if self.hosts == self.devices == 1:

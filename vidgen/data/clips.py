@@ -146,7 +146,7 @@ class Clips:
     def _load_size(self, sequence: Sequence) -> Size:
         """(height, width) of a sequence's full-size clips before cropping."""
         settings, multiple, source = self.settings, self._multiple, sequence.roles[0]
-        height, width = source.size
+        height, width = sequence.input_size
         if settings.width and settings.height:
             height, width = settings.height, settings.width
         elif settings.width:

@@ -116,7 +116,7 @@ def _kept(sequence: Sequence, frames: Mapping[str, Listed[Frame]], start: int, e
         for name, source in sources.items()
     }
     target = kept.pop("target")
-    return Sequence(sequence.name, target, kept, 0, end - start)
+    return replace(sequence, target=target, inputs=kept, first=0, num_frames=end - start)
 
 
 def _parts(scene: Sequence) -> Iterator[Sequence]:

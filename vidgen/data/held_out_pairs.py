@@ -65,5 +65,6 @@ def _typical_start(clip: Clip, length: int) -> int:
 
 def _levels(clip: Clip, index: int) -> np.ndarray:
     """Return the brightness and the contrast of a target, and its difference from the input, in levels of 255."""
-    target, given = (reduced(frame.pixels, _SAMPLED_ROWS).astype(np.float32) for frame in clip.read(index).values())
+    pair = clip.at_input_size().read(index)
+    target, given = (reduced(frame.pixels, _SAMPLED_ROWS).astype(np.float32) for frame in pair.values())
     return np.array([target.mean(), target.std(), np.abs(target - given).mean()]) + _LEAST_LEVELS

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Sequence as Listed
+from dataclasses import replace
 
 import cv2
 import numpy as np
@@ -13,8 +14,9 @@ from torch import Tensor
 from vidgen.data.clips import Clips, Cut
 from vidgen.data.excerpts import excerpts
 from vidgen.data.held_out_pairs import hold_out
+from vidgen.data.paired_detail import with_exposure_of
 from vidgen.data.sequences import Sequence
-from vidgen.data.settings import DataSettings, Size
+from vidgen.data.settings import DataSettings, PairedVideoSettings, Size
 from vidgen.errors import ConfigError
 from vidgen.imaging import motion, pixels
 from vidgen.imaging.conditions import resize_image
@@ -42,39 +44,54 @@ class PairedClips(Clips):
         if settings.max_kept_frames is not None:
             sequences = _in_memory(sequences, settings.max_kept_frames)
         sequences, self.held_out = hold_out(sequences, paired.num_held_out, is_typical=paired.holds_out_typical)
+        self._paired = paired
         super().__init__(settings, sequences, None, seed=seed, size_multiple=size_multiple, flow=None)
+
+    def for_validation(self, settings: DataSettings, sequences: list[Sequence]) -> Clips:
+        as_they_are = settings.model_copy(update={"paired_video": PairedVideoSettings(num_held_out=0), "max_kept_frames": None})
+        return PairedClips(as_they_are, sequences, seed=0, size_multiple=self._multiple)
 
     def _clip(self, cut: Cut, primer_frames: int, *, with_flow: bool = True) -> Batch:
         if cut.positions is not None:
             raise ConfigError("data.paired_video: cannot be used with the deformations of data.augment")
         pairs = [self._loaded(cut.sequence, frame, cut.load_size) for frame in cut.frames]
-        given, target = (torch.stack([_cropped(pair[role], cut) for pair in pairs])[None] for role in ("input", "target"))
+        large = _upscaled(cut, self.settings.upscale)
+        given = torch.stack([_cropped(pair["input"], cut) for pair in pairs])[None]
+        target = torch.stack([_cropped(pair["target"], large) for pair in pairs])[None]
+        if self._paired.varies_crops and cut.sample is not None and len(cut.frames) == 1:
+            given, target = _varied(given, target, np.random.default_rng([self._seed, 10, cut.sample]))
         if len(cut.frames) == 1 or not with_flow:
             return Batch(Condition(frames=given), target, primer_frames=primer_frames)
-        flows = [torch.zeros(2, *cut.crop_size), *(self._flow_of_input(cut, index) for index in range(1, len(cut.frames)))]
+        flows = [torch.zeros(2, *large.crop_size), *(self._flow_of_input(cut, index) for index in range(1, len(cut.frames)))]
         return Batch(Condition(frames=given), target, torch.stack(flows)[None], primer_frames=primer_frames)
 
     def _loaded(self, sequence: int, frame: int, size: Size) -> dict[str, np.ndarray]:
-        """Return the "input" and the "target", uint8 [H,W,3]. Frames that are in memory already are not copied."""
+        """Return the "input" and the "target", uint8 [H,W,3]. Frames that are in memory already are not copied.
+
+        Args:
+            size: of the input.
+        """
 
         def make() -> dict[str, np.ndarray]:
             target, given = (each.pixels for each in self.sequences[sequence].read(frame).values())
-            if target.shape[:2] != size:
-                target, given = resize_image(target, size), resize_image(given, size)
+            if given.shape[:2] != size:
+                target, given = resize_image(target, _times(size, self.settings.upscale)), resize_image(given, size)
+            if self._paired.matches_exposure:
+                target = with_exposure_of(given, target)
             return {"input": given, "target": target}
 
         return self._cache.get((sequence, frame, size), make)
 
     def _flow_of_input(self, cut: Cut, index: int) -> Tensor:
-        """Return the flow [2,h,w] from a frame of a clip into the one before. It is estimated once, for the whole frame."""
-        numbers = cut.frames[index], cut.frames[index - 1]
+        """Return the flow [2,h,w] from a frame into the one before, at the target's size. It is estimated once for whole frames."""
+        numbers, large = (cut.frames[index], cut.frames[index - 1]), _upscaled(cut, self.settings.upscale)
 
         def make() -> dict[str, np.ndarray]:
             frames = (self._loaded(cut.sequence, number, cut.load_size)["input"] for number in numbers)
-            return {"flow": motion.fine_flow(*(motion.reduced(frame, _FLOW_ROWS) for frame in frames))}
+            return {"flow": motion.fine_flow(*(_for_flow(frame, large.load_size) for frame in frames))}
 
         whole = self._cache.get(("flow", cut.sequence, numbers, cut.load_size), make)["flow"]
-        flow = torch.from_numpy(_enlarged_crop(whole, cut)).permute(2, 0, 1)
+        flow = torch.from_numpy(_enlarged_crop(whole, large)).permute(2, 0, 1)
         return flow.flip(-1) * torch.tensor([-1.0, 1.0])[:, None, None] if cut.mirrored else flow
 
 
@@ -89,6 +106,32 @@ def _in_memory(sequences: Listed[Sequence], max_frames: int) -> list[Sequence]:
         why = "data.max_kept_frames limits how many are kept in memory" if is_limited else "very short scenes are left out"
         log.info("it reads %d of the %d pairs; %s", num_kept, num_given, why)
     return scenes
+
+
+def _times(size: Size, factor: int) -> Size:
+    return factor * size[0], factor * size[1]
+
+
+def _upscaled(cut: Cut, factor: int) -> Cut:
+    """Return the same cut in the pixels of a target that is so many times as large as the input."""
+    load_size, crop_size = _times(cut.load_size, factor), _times(cut.crop_size, factor)
+    return replace(cut, load_size=load_size, top=factor * cut.top, left=factor * cut.left, crop_size=crop_size)
+
+
+def _for_flow(image: np.ndarray, target_size: Size) -> np.ndarray:
+    """Resize an input for its flow. A small one is enlarged, since that flow has to fit the pixels of the target."""
+    rows = min(_FLOW_ROWS, target_size[0])
+    if rows <= len(image):
+        return motion.reduced(image, rows)
+    return resize_image(image, (rows, round(rows * target_size[1] / target_size[0])))
+
+
+def _varied(given: Tensor, target: Tensor, random: np.random.Generator) -> tuple[Tensor, Tensor]:
+    """Turn two crops [...,3,h,w] by the same random quarters, and put their color channels in the same random order."""
+    is_square = given.shape[-2] == given.shape[-1]
+    quarters, channels = int(random.choice((0, 1, 2, 3) if is_square else (0, 2))), random.permutation(3).tolist()
+    given, target = (crop[..., channels, :, :].rot90(quarters, (-2, -1)) for crop in (given, target))
+    return given, target
 
 
 def _cropped(image: np.ndarray, cut: Cut) -> Tensor:

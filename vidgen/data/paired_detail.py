@@ -1,6 +1,7 @@
-"""Tells whether paired video is better learned at a reduced size. Does not import torch.
+"""Tells how much of the change in paired video is fine detail, and how much is coarse color. Does not import torch.
 
 Colorizing and relighting add no detail, but depend on what a region shows. In a reduced frame, a network sees more of that region.
+Denoising and upscaling change only detail. Whatever else differs between their pairs is an accident, and must not be learned.
 """
 
 from __future__ import annotations
@@ -20,6 +21,11 @@ _WIDER_VIEW_GAIN = 0.05
 _CURVE_DEGREE = 3
 _LEAST_SINGULAR_VALUE = 1e-3
 """Relative to the largest. It keeps the fitted maps moderate for gray frames."""
+_COARSE_PIXELS = 32
+"""Means over cells of this side count as color, and the rest as detail."""
+_SAME_COLOR_LEVELS = 2.0
+_MOST_COARSE_SHARE, _LEAST_EXPOSURE_SHARE = 0.5, 0.01
+"""Of the squared difference between inputs and targets."""
 
 
 def gains_by_reducing(pairs: Iterable[tuple[np.ndarray, np.ndarray]], reduced_size: Size) -> bool:
@@ -36,6 +42,38 @@ def gains_by_reducing(pairs: Iterable[tuple[np.ndarray, np.ndarray]], reduced_si
         gain += _WIDER_VIEW_GAIN * _fit(colors, wanted, _CURVE_DEGREE)[1]
         loss += _lost_detail(given, target, _fit(colors, wanted, degree=1)[0][1:].T, reduced_size)
     return gain > loss
+
+
+def have_same_colors(pairs: Iterable[tuple[np.ndarray, np.ndarray]]) -> bool:
+    """Whether inputs and targets, [H,W,3] in 0..255, differ in nothing but detail."""
+    return all(np.square(_coarse(_change(*pair))).mean() < _SAME_COLOR_LEVELS**2 for pair in pairs)
+
+
+def differ_in_exposure(pairs: Iterable[tuple[np.ndarray, np.ndarray]]) -> bool:
+    """Whether pairs differ mainly in detail, and besides in brightness by amounts that have little in common, unlike a grade's.
+
+    That happens if a noisy photo and its clean partner are shot under lamps that flicker.
+    """
+    changes = (_change(*pair) for pair in pairs)
+    measures = [(np.square(change).mean(), np.square(_coarse(change)).mean(), change.mean()) for change in changes]
+    whole, coarse, offsets = np.transpose(measures)
+    is_mainly_detail = coarse.mean() < _MOST_COARSE_SHARE * whole.mean()
+    return bool(is_mainly_detail and offsets.var() > max(offsets.mean() ** 2, _LEAST_EXPOSURE_SHARE * whole.mean()))
+
+
+def with_exposure_of(given: np.ndarray, target: np.ndarray) -> np.ndarray:
+    """Return a target [H,W,3] in 0..255 with the coarse colors of its input."""
+    coarse = cv2.resize(_coarse(_change(given, target)), target.shape[1::-1], interpolation=cv2.INTER_CUBIC)
+    return (target - coarse).round().clip(0, 255).astype(target.dtype)
+
+
+def _change(given: np.ndarray, target: np.ndarray) -> np.ndarray:
+    return resize_image(target, (given.shape[0], given.shape[1])).astype(np.float32) - given
+
+
+def _coarse(image: np.ndarray) -> np.ndarray:
+    height, width = (max(1, side // _COARSE_PIXELS) for side in image.shape[:2])
+    return resize_image(image, (height, width))
 
 
 def _fit(colors: np.ndarray, wanted: np.ndarray, degree: int) -> tuple[np.ndarray, float]:

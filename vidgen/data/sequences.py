@@ -12,13 +12,14 @@ import os
 from collections.abc import Iterator, Mapping
 from collections.abc import Sequence as Listed
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 import numpy as np
 
 from vidgen.data import layouts, shards, wildcards
-from vidgen.data.settings import DataSettings, FileInput, label_table, parse_range, source_settings
+from vidgen.data.settings import MAX_UPSCALE, DataSettings, FileInput, label_table, parse_range, source_settings
+from vidgen.data.sizes import upscale_between
 from vidgen.data.stills import HalfSource, Side, find_stills, is_excluded, match_names, read_excluded, several_drawings
 from vidgen.errors import ConfigError, InputError, VidgenError
 from vidgen.imaging import conditions
@@ -53,6 +54,7 @@ class Sequence:
         target: real images.
         inputs: conditions by the names of `ConditionSettings.file_inputs`.
         first, num_frames: the selected part.
+        upscale: how many times as wide and high the target is as the inputs.
     """
 
     name: str
@@ -60,6 +62,17 @@ class Sequence:
     inputs: Mapping[str, FrameSource]
     first: int
     num_frames: int
+    upscale: int = 1
+
+    @property
+    def input_size(self) -> tuple[int, int]:
+        """(height, width) of the inputs."""
+        height, width = self.target.size
+        return height // self.upscale, width // self.upscale
+
+    def at_input_size(self) -> Sequence:
+        """Return it with a target that is no larger than the inputs, so that they can be compared."""
+        return self if self.upscale == 1 else replace(self, target=ReducedSource(self.target, self.input_size), upscale=1)
 
     @property
     def labels(self) -> FrameSource | None:
@@ -95,11 +108,10 @@ class Sequence:
     def _named(self) -> dict[str, FrameSource]:
         return {"target": self.target, **self.inputs}
 
-    @staticmethod
-    def _checked(frames: dict[str, Frame]) -> dict[str, Frame]:
+    def _checked(self, frames: dict[str, Frame]) -> dict[str, Frame]:
         target = frames["target"]
-        for partner in frames.values():
-            if partner.pixels.shape[:2] != target.pixels.shape[:2]:
+        for partner in (frames[name] for name in self.inputs):
+            if upscale_between(partner.pixels.shape, target.pixels.shape) != self.upscale:
                 sizes = _size(partner.pixels.shape), _size(target.pixels.shape)
                 turned = _turned([Path(partner.name), Path(target.name)], partner.pixels.shape, target.pixels.shape)
                 raise InputError(f"{partner.name}: is {sizes[0]}, but {target.name} is {sizes[1]}; {_ONE_SIZE}", hint=turned)
@@ -290,17 +302,51 @@ def _sequence(settings: DataSettings, roles: Listed[FileInput], files: Mapping[s
         return whole
 
     sources = [source(role) for role in roles]
-    check_partners(sources)
+    if settings.condition.is_one_image:
+        check_numbers(sources)
+        sources = _sized_pair(settings, *sources)
+    else:
+        check_partners(sources)
     _check_counts(sources)
     if settings.fit == "crop" and settings.width and settings.height:
-        sources = [_with_aspect(whole, (settings.height, settings.width)) for whole in sources]
+        size = settings.height, settings.width
+        sources = [_with_aspect(sources[0], size, settings.upscale), *(_with_aspect(whole, size) for whole in sources[1:])]
     target = sources[0]
     first, stop, _ = part.indices(target.count())
     if stop <= first:
         raise InputError(f"{target.name}: has {target.count()} frames, none of them in data.frames {part.start or 0}:{part.stop}")
-    return Sequence(
-        name, target, {role.name: found for role, found in zip(roles[1:], sources[1:], strict=True)}, first, stop - first
-    )
+    inputs = {role.name: found for role, found in zip(roles[1:], sources[1:], strict=True)}
+    return Sequence(name, target, inputs, first, stop - first, settings.upscale)
+
+
+def _sized_pair(settings: DataSettings, target: FrameSource, given: FrameSource) -> list[FrameSource]:
+    """Return a target and its one input image, with sizes in the ratio of `settings.upscale`.
+
+    Raises:
+        InputError: the files have another ratio.
+    """
+    _check_ratio(given, target, 1 if settings.reduces_inputs else settings.upscale)
+    if not settings.reduces_inputs:
+        return [target, given]
+    height, width = (max(1, side // settings.upscale) for side in target.size)
+    rows, columns = slice(0, settings.upscale * height), slice(0, settings.upscale * width)
+    return [PartSource(target, rows, columns), ReducedSource(PartSource(given, rows, columns), (height, width))]
+
+
+def _check_ratio(given: FrameSource, target: FrameSource, wanted: int) -> None:
+    found = upscale_between(given.size, target.size)
+    if found == wanted:
+        return
+    sizes = f"{given.name}: is {_size(given.size)}, but {target.name} is {_size(target.size)}"
+    if found is not None:
+        raise InputError(f"{sizes}; that is a ratio of {found}, but all pairs must have that of data.upscale, which is {wanted}")
+    hint = _turned([*given.paths[:1], *target.paths[:1]], given.size, target.size)
+    if upscale_between(target.size, given.size):
+        hint = "the input is the larger one; are they swapped?"
+    down, across = np.divide(target.size, given.size)
+    ratio = f"{across:.4g}" if down == across else f"{across:.4g} in width and {down:.4g} in height"
+    allowed = f"{_ONE_SIZE}, or a target that is exactly 2, 3 or {MAX_UPSCALE} times as wide and as high"
+    raise InputError(f"{sizes}, a ratio of {ratio}; {allowed}", hint=hint)
 
 
 def check_partners(sources: Listed[FrameSource]) -> None:
@@ -536,14 +582,23 @@ def _mention_offsets(sequences: list[Sequence]) -> None:
 # --- aspect -----------------------------------------------------------------------------------------------------------------
 
 
-def _with_aspect(whole: FrameSource, size: tuple[int, int]) -> FrameSource:
-    rows, columns = conditions.middle_of_aspect(whole.size, size)
+def _with_aspect(whole: FrameSource, size: tuple[int, int], upscale: int = 1) -> FrameSource:
+    """Return the middle that has the aspect of `size`. It begins and ends at multiples of `upscale` pixels."""
+    middle = conditions.middle_of_aspect((whole.size[0] // upscale, whole.size[1] // upscale), size)
+    rows, columns = (slice(upscale * part.start, upscale * part.stop) for part in middle)
     height, width = rows.stop - rows.start, columns.stop - columns.start
     return whole if (height, width) == whole.size else MiddleSource(whole, rows, columns)
 
 
-class MiddleSource(MappedSource):
-    """The middle part of every frame."""
+class ReducedSource(MappedSource):
+    """Every frame at a smaller size."""
+
+    def change(self, pixels: np.ndarray) -> np.ndarray:
+        return conditions.resize_image(pixels, self.size)
+
+
+class PartSource(MappedSource):
+    """The same rows and columns of every frame."""
 
     def __init__(self, whole: FrameSource, rows: slice, columns: slice) -> None:
         super().__init__(whole, (rows.stop - rows.start, columns.stop - columns.start))
@@ -552,6 +607,10 @@ class MiddleSource(MappedSource):
 
     def change(self, pixels: np.ndarray) -> np.ndarray:
         return np.ascontiguousarray(pixels[self._rows, self._columns])
+
+
+class MiddleSource(PartSource):
+    """The middle of every frame, without the sides that another aspect has no room for."""
 
 
 def _mention_crops(sequences: list[Sequence]) -> None:

@@ -26,6 +26,8 @@ if TYPE_CHECKING:
 Size = tuple[int, int]
 """(height, width) in pixels."""
 
+MAX_UPSCALE = 4
+
 
 @dataclass(frozen=True)
 class FileInput:
@@ -325,6 +327,11 @@ class PairedVideoSettings(Settings):
     """Hold out another part of a clip if its first frames are not typical, as in a fade-in."""
     is_checked: bool = True
     """Check that the pairs differ and are aligned, and compare the finished model's results with the targets."""
+    varies_crops: bool = False
+    """Also turn crops of single frames, and swap their color channels, so that a few scenes are not learned by heart. It suits
+    changes that depend neither on direction nor on color, such as upscaling and denoising."""
+    matches_exposure: bool = False
+    """Give each target the coarse colors of its input. It is for pairs that were shot one after the other, in unsteady light."""
 
 
 class DataSettings(Settings):
@@ -355,6 +362,10 @@ class DataSettings(Settings):
     image by default) is the other half."""
     paired_video: PairedVideoSettings | None = None
     """Train on crops at the full size, and take the optical flow from the input."""
+    upscale: Annotated[int, Field(ge=1, le=MAX_UPSCALE)] = 1
+    """For paired video: how many times as wide and high the targets are as their inputs. Sizes and crops are those of inputs."""
+    reduces_inputs: bool = False
+    """With `upscale`: the input files have the size of the targets, and are reduced by area averages. They may be the targets."""
     unpaired: bool = False
     """The condition's images have no partners among the real ones: names, numbers and sizes may differ. For the translator
     cut."""
@@ -490,6 +501,14 @@ class DataSettings(Settings):
     def _one_aligned_input(self) -> DataSettings:
         if self.paired_video is not None and (not self.condition.is_one_image or self.unpaired or self.sources):
             raise ValueError("paired_video: needs one folder in condition.pictures, and no other input or source")
+        return self
+
+    @model_validator(mode="after")
+    def _one_smaller_input(self) -> DataSettings:
+        if self.upscale > 1 and not self.condition.is_one_image:
+            raise ValueError("upscale: needs one folder in condition.pictures, and no other input")
+        if self.reduces_inputs and self.upscale == 1:
+            raise ValueError("reduces_inputs: set upscale as well, to the factor by which they are reduced")
         return self
 
 

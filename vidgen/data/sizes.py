@@ -5,6 +5,8 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 
+from vidgen.data.settings import MAX_UPSCALE
+
 _FLOW_PIXELS, _FLOW_SIDES = 448 * 256, range(128, 769, 32)
 
 
@@ -16,6 +18,12 @@ def nearest_size(size: tuple[int, int], pixels: int, lengths: Sequence[int]) -> 
         return 4 * abs(math.log(width / height / aspect)) + abs(math.log(width * height / pixels))
 
     return min(((width, height) for width in lengths for height in lengths), key=lambda sides: misfit(*sides))
+
+
+def upscale_between(small: Sequence[int], large: Sequence[int]) -> int | None:
+    """Return how many times as high and wide one size is as another, if that is a whole number that a model can learn."""
+    factors = range(1, MAX_UPSCALE + 1)
+    return next((factor for factor in factors if (factor * small[0], factor * small[1]) == (large[0], large[1])), None)
 
 
 def flow_size(size: tuple[int, int]) -> tuple[int, int]:

@@ -64,7 +64,7 @@ class Explanation(Translation):
         return grid([add_caption(image, name) for name, image in self._panels(frame, parts).items()], _NUM_COLUMNS)
 
     def _panels(self, frame: Translated, parts: dict[str, np.ndarray]) -> dict[str, np.ndarray]:
-        height, width = self.model.working_size(self.inputs.main.size, self.options.work_size)
+        height, width = self.model.facts.result_size(self.model.working_size(self.inputs.main.size, self.options.work_size))
         scale = min(1.0, _MAX_PANEL_WIDTH / width)
         panel_size = round(scale * height), round(scale * width)
         unpadded = {name: np.ascontiguousarray(image[:height, :width]) for name, image in parts.items()}

@@ -144,10 +144,9 @@ class _Plan:
         shapes: list[dict[int, Any]] = []
         for port in self.ports:
             free = {}
-            for place, item in enumerate(port.shape):
+            for place, (item, factor) in enumerate(zip(port.shape, port.at((multiple, multiple)), strict=True)):
                 if isinstance(item, str):
-                    name, _, divisor = item.partition("/")
-                    factor = multiple // int(divisor or 1)
+                    name = "height" if item.startswith("height") else "width"
                     free[place] = factor * sides[name] if factor > 1 else sides[name]
             shapes.append(free)
         return {"tensors": tuple(shapes)}
@@ -379,13 +378,13 @@ def _symbolic(
             result.append(int(small))
             continue
         side, name = (0, "height") if large == 2 * small else (1, "width")
-        divisor = size[side] // small
-        if large * divisor != large_size[side]:
+        divisor, factor = max(1, size[side] // small), max(1, small // size[side])
+        if large * divisor != large_size[side] * factor:
             raise ConfigError(
                 f"a tensor cannot be exported, since its size is not proportional to the frame size: "
                 f"{small} for frames of {size}, but {large} for {large_size}"
             )
-        result.append(name if divisor == 1 else f"{name}/{divisor}")
+        result.append(f"{name}/{divisor}" if divisor > 1 else f"{name}*{factor}" if factor > 1 else name)
     return tuple(result)
 
 
@@ -440,7 +439,7 @@ def _probe_videos(plan: _Plan, probe: tuple[int, int]) -> list[list[Mapping[str,
 def _probe_frames(translator: Translator[Any], plan: _Plan, size: tuple[int, int]) -> np.ndarray:
     """The frames for the card's check [2,3,H,W]. They follow known ones: a first frame may depend on rounding."""
     video = [probe_inputs(plan.inputs, size, index) for index in range(2)]
-    known = torch.from_numpy(probe_frames(size))
+    known = torch.from_numpy(probe_frames(size, plan.facts.upscale))
     past = translator.prime(_condition(plan, video[0]).repeat(len(known)), known[None]) if plan.states else None
     return _reference(translator, plan, video, past)
 

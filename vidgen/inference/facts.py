@@ -33,6 +33,7 @@ class Facts:
         reads_surfaces: whether it draws with textures on the surfaces of a street.
         changes_footage: whether its result is its input image with changes, and so keeps that image's size and bit depth.
         working_space: what such a model has learned about the colors of its inputs and results.
+        upscale: how many times as wide and high its results are as its inputs.
     """
 
     kind: str
@@ -51,6 +52,11 @@ class Facts:
     reads_areas: bool = True
     changes_footage: bool = False
     working_space: WorkingSpace = field(default_factory=WorkingSpace)
+    upscale: int = 1
+
+    def result_size(self, size: Size) -> Size:
+        """Return the (height, width) of the frames that it makes of inputs of this size."""
+        return self.upscale * size[0], self.upscale * size[1]
 
     @property
     def graph_size(self) -> Size | None:

@@ -4,7 +4,8 @@ The card is JSON under the key `vidgen`:
 
 - `format`, `vidgen`: format of the card, and the version that wrote it;
 - `inputs`, `noise`, `states`, `outputs`: tensors by name, each with its type, its shape (numbers, or "height", "width",
-  "height/2", ...), and its meaning; a state is read under its name and returned as `next_NAME`; a video starts with zeros;
+  "height/2", "height*4", ...), and its meaning; a state is read under its name and returned as `next_NAME`; a video starts
+  with zeros;
 - `model`: the facts of `vidgen.inference.facts`: condition, label table, size, multiple;
 - `precision`: of the wide convolutions, fp32 or int8; fp32 if it is missing;
 - `hashes`: SHA-256 of the weights it was made from, and of pretrained networks;
@@ -48,7 +49,7 @@ class Port:
     Attributes:
         name: its name in the graph.
         dtype: numpy's name of its type.
-        shape: numbers, or fractions of the frame's sides, such as "height", "width/2".
+        shape: numbers, or fractions or multiples of the input's sides, such as "height", "width/2", "width*4".
         about: further properties in the card: kind and range of an input, distribution and seed of noise.
     """
 
@@ -90,8 +91,9 @@ class Port:
 def _length(item: int | str, sides: Mapping[str, int]) -> int:
     if isinstance(item, int):
         return item
-    name, _, divisor = item.partition("/")
-    return sides[name] // int(divisor or 1)
+    multiple, _, divisor = item.partition("/")
+    name, _, factor = multiple.partition("*")
+    return sides[name] * int(factor or 1) // int(divisor or 1)
 
 
 @dataclass(frozen=True)
@@ -99,7 +101,7 @@ class Check:
     """Two frames of torch in float32, for comparison wherever the graph runs.
 
     Attributes:
-        size: (height, width) of the frames.
+        size: (height, width) of the inputs.
         frames: [2,3,H,W] in -1..1, stored in 16 bits.
         difference: largest difference between the graph and torch when it was exported, on random and on blocky input.
         tolerance: the largest difference that was accepted.
@@ -124,10 +126,11 @@ class Check:
         }
 
     @staticmethod
-    def from_dict(values: Mapping[str, Any]) -> Check:
-        """The inverse of `to_dict`."""
+    def from_dict(values: Mapping[str, Any], upscale: int = 1) -> Check:
+        """The inverse of `to_dict`, for a model whose frames are so many times as large as its inputs."""
         height, width = values["size"]
-        packed = np.frombuffer(zlib.decompress(base64.b64decode(values["frames"])), "<u2").reshape(2, 3, height, width)
+        shape = 2, 3, upscale * height, upscale * width
+        packed = np.frombuffer(zlib.decompress(base64.b64decode(values["frames"])), "<u2").reshape(shape)
         real = values.get("real_difference")
         return Check((height, width), packed / np.float32(_HALF_RANGE) - 1, values["difference"], values["tolerance"], real)
 
@@ -148,7 +151,8 @@ class GraphCard:
     @property
     def output(self) -> Port:
         """The frame."""
-        return Port("frame", "float32", (1, 3, "height", "width"), {"range": [-1, 1]})
+        times = f"*{self.facts.upscale}" if self.facts.upscale > 1 else ""
+        return Port("frame", "float32", (1, 3, f"height{times}", f"width{times}"), {"range": [-1, 1]})
 
     def to_json(self) -> str:
         """Text for the metadata."""
@@ -190,7 +194,7 @@ class GraphCard:
                 ports["inputs"],
                 ports["noise"],
                 ports["states"],
-                Check.from_dict(values["check"]),
+                Check.from_dict(values["check"], facts.upscale),
                 dict(values["hashes"]),
                 values["vidgen"],
                 values.get("precision", "fp32"),
@@ -321,9 +325,10 @@ def with_time(inputs: tuple[Port, ...], arrays: Mapping[str, np.ndarray], size: 
     return {port.name: arrays[port.name][:, None] if port.per_frame else arrays[port.name] for port in inputs}
 
 
-def probe_frames(size: Size) -> np.ndarray:
+def probe_frames(size: Size, upscale: int = 1) -> np.ndarray:
     """Two frames that are the same on every machine, float32 [2,3,H,W] in -1..1: the known past for `Check`."""
     port = Port("frames", "float32", (1, 3, "height", "width"), {"range": [-1, 1]})
+    size = upscale * size[0], upscale * size[1]
     return np.concatenate([probe_inputs((port,), size, frame_index)["frames"] for frame_index in (0, 1)])
 
 

@@ -119,6 +119,7 @@ def facts_of(card: ModelCard, translator: Translator[Any], where: str) -> Facts:
         fixed_size=not card.inputs,
         keeps_frames=translator.keeps_frames,
         changes_footage=translator.changes_footage,
+        upscale=translator.upscale,
         working_space=card.working_space,
         reads_surfaces=any(item.kind == "surfaces" for item in card.inputs),
     )

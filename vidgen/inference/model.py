@@ -276,7 +276,8 @@ class Model:
             return inputs
         if isinstance(first_frames, Model):
             return replace(inputs, first_frames=(next(first_frames.stream(inputs)).pixels,))
-        return replace(inputs, first_frames=read_first_frames(first_frames, main.size, max(1, self.facts.num_past_frames)))
+        size = self.facts.result_size(main.size)
+        return replace(inputs, first_frames=read_first_frames(first_frames, size, max(1, self.facts.num_past_frames)))
 
     def session(
         self,
@@ -492,11 +493,12 @@ class Model:
         return working_size(size, self.trained_size, self.size_multiple, work_size, keeps_frames=self.facts.keeps_frames)
 
     def preview(self, frame: Frame, arrays: Arrays, size: Size, work: Size) -> np.ndarray:
-        """The condition as an image, uint8 [H,W,3] at the input's size."""
+        """The condition as an image, uint8 [H,W,3] at the result's size."""
         if "labels" in arrays and self.table is not None:
             return self.table.colorize(conditions.resize_labels(arrays["labels"][0, 0, : work[0], : work[1]], size))
         if self.condition.pictures or self.condition.lines is not None or self.condition.sketch is not None:
-            return frame.pixels
+            upscale = self.facts.upscale
+            return frame.pixels if upscale == 1 else frame.pixels.repeat(upscale, axis=0).repeat(upscale, axis=1)
         edges = pixels.quantize(arrays["frames"][0, 0, 0])
         return fit(np.repeat(edges[..., None], 3, axis=2), work, size)
 
@@ -620,7 +622,7 @@ class Translation:
             "kind": model.kind,
             "input": main.name,
             "frames": num_frames,
-            "size": list(main.size),
+            "size": list(model.facts.result_size(main.size)),
             "working_size": list(model.working_size(main.size, self.options.work_size)),
             "fps": float(self.inputs.template.frame_rate),
             "first_frames_given": len(self.inputs.first_frames),

@@ -24,6 +24,7 @@ from vidgen.inference.paints import Stroke, brush_for, report_misses, report_unu
 from vidgen.inference.styles import StyleAssignment
 from vidgen.media.color import to_uint8
 from vidgen.media.frames import Frame
+from vidgen.media.integrity import MAX_PIXELS
 from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable
 from vidgen.media.working import to_levels
@@ -92,7 +93,8 @@ class Session:
         >>> pixels = session.step(labels)  # uint8 [256,512,3]  # doctest: +SKIP
 
     Attributes:
-        size: (height, width) of the inputs and of the results.
+        size: (height, width) of the inputs.
+        result_size: that of the results, which is larger if the model upscales.
         work_size: at which the network runs.
         is_unrounded: whether results are float32 in 0..255, or beyond, for footage that 8-bit sRGB cannot hold.
     """
@@ -131,7 +133,14 @@ class Session:
         self._texturer = Texturer.of(footage, size, model.facts.table)
         self._camera = self._new_camera()
         self.size = size
+        self.result_size = model.facts.result_size(size)
         self.work_size = model.working_size(size, work_size)
+        if self.result_size != size and math.prod(self.result_size) > MAX_PIXELS:
+            height, width = self.result_size
+            raise InputError(
+                f"the input is {size[1]}x{size[0]}, so the result would be {width}x{height}; "
+                f"the limit is {MAX_PIXELS / 1e6:.0f} million pixels"
+            )
 
     @property
     def main_input(self) -> str:
@@ -247,7 +256,7 @@ class Session:
             levels = levels if self.is_unrounded else to_uint8(levels)
         else:
             levels = pixels.quantize(frame)
-        return fit(levels.transpose(1, 2, 0), self.work_size, self.size)
+        return fit(levels.transpose(1, 2, 0), self._model.facts.result_size(self.work_size), self.result_size)
 
     def finish(self, picture: np.ndarray, arrays: Arrays) -> np.ndarray:
         """The second half: a drawn frame with the texture of the footage. Another thread may already draw the next ones."""
@@ -260,10 +269,12 @@ class Session:
     def prime(self, main: np.ndarray | Frame | Arrays, known: Sequence[np.ndarray], /, **further: np.ndarray | Frame) -> np.ndarray:
         """Start with known frames, uint8 [H,W,3], all assumed to have the present condition; returns the last of them."""
         arrays = main if isinstance(main, Mapping) else self.build(self._frames(main, further))
-        multiple, is_log = self._model.facts.size_multiple, self._model.facts.working_space.is_log_result
-        frames = np.stack([image_array(to_levels(image, is_log=is_log), self.work_size, multiple) for image in known])
+        facts = self._model.facts
+        size, multiple = facts.result_size(self.work_size), facts.upscale * facts.size_multiple
+        is_log = facts.working_space.is_log_result
+        frames = np.stack([image_array(to_levels(image, is_log=is_log), size, multiple) for image in known])
         self._state = self._backend.prime(self._condition(arrays), frames)
-        return conditions.resize_image(known[-1], self.size)
+        return conditions.resize_image(known[-1], self.result_size)
 
     def _frames(self, main: np.ndarray | Frame, further: Mapping[str, np.ndarray | Frame]) -> dict[str, Frame]:
         names = [item.name for item in self._builder.settings.file_inputs]

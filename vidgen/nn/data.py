@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 import os
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Literal
 
@@ -14,7 +15,7 @@ from flow.engines import create_engine
 from vidgen import config
 from vidgen.data.clips import Clips
 from vidgen.data.sequences import find_sequences
-from vidgen.data.settings import DataSettings
+from vidgen.data.settings import ConditionSettings, DataSettings
 from vidgen.data.survey import find_split
 from vidgen.errors import ConfigError, InputError
 from vidgen.media import paths
@@ -29,7 +30,7 @@ class ClipDataset(Dataset[dict[str, Tensor]]):
 
     An item has `target` [T,3,H,W] in -1..1, `flow` [T,2,H,W] and `confidence` [T,1,H,W]. If the data have them, it also has
     `labels` and `instances`, int64 [T,H,W], and other input images as `frames` [T,C,H,W]. Nothing is random, so an item is the
-    same in every worker.
+    same in every worker. If the targets of paired video are two to four times as large as its inputs, `size` is that of `frames`.
 
     Args:
         root: the video or the folder.
@@ -73,7 +74,7 @@ class ClipDataset(Dataset[dict[str, Tensor]]):
         path = Path(root).expanduser().absolute()
         self._settings = _settings(path, split, size, fit, cache_mb)
         self._flow = flow
-        self._clips_of_process: dict[int, Clips] = {}
+        self._clips_of_process: dict[tuple[int, bool], Clips] = {}
 
         sequences = find_sequences(self._settings)
         table, self._reader = find_classes(path, self._settings, sequences, label_table, label_encoding)
@@ -103,20 +104,31 @@ class ClipDataset(Dataset[dict[str, Tensor]]):
         sequence, first = self._starts[index]
         batch = self._clips().excerpt(sequence, first, self.num_frames, primer_frames=0)
         tensors = {**batch.condition.tensors, "target": batch.target, "flow": batch.flow, "confidence": batch.confidence}
+        if self._settings.upscale > 1:
+            large = self._clips(of_large_targets=True).excerpt(sequence, first, self.num_frames, primer_frames=0)
+            tensors |= {"target": large.target, "flow": large.flow, "confidence": large.confidence}
         return {name: tensor[0] for name, tensor in tensors.items() if tensor is not None and tensor.numel()}
 
     def __getstate__(self) -> dict[str, Any]:
         return {**vars(self), "_clips_of_process": {}}
 
-    def _clips(self) -> Clips:
+    def _clips(self, *, of_large_targets: bool = False) -> Clips:
         """Open the files once in each process, since decoders and locks cannot be shared with a worker."""
-        process = os.getpid()
-        if process not in self._clips_of_process:
-            engine = None if self._flow is None else create_engine(self._flow)
-            sequences = find_sequences(self._settings)
-            clips = Clips(self._settings, sequences, self.table, seed=0, size_multiple=1, flow=engine, reader=self._reader)
-            self._clips_of_process[process] = clips
-        return self._clips_of_process[process]
+        key = os.getpid(), of_large_targets
+        if key not in self._clips_of_process:
+            settings, sequences = self._settings, find_sequences(self._settings)
+            if of_large_targets:
+                settings, sequences = _targets_alone(settings), [replace(each, inputs={}, upscale=1) for each in sequences]
+            engine = None if self._flow is None or settings.upscale > 1 else create_engine(self._flow)
+            clips = Clips(settings, sequences, self.table, seed=0, size_multiple=1, flow=engine, reader=self._reader)
+            self._clips_of_process[key] = clips
+        return self._clips_of_process[key]
+
+
+def _targets_alone(settings: DataSettings) -> DataSettings:
+    """Return the settings that read only the targets of paired video, at their larger size."""
+    sides = {name: side and settings.upscale * side for name, side in (("height", settings.height), ("width", settings.width))}
+    return settings.model_copy(update={"condition": ConditionSettings(), "upscale": 1, **sides})
 
 
 def _settings(root: Path, split: str, size: tuple[int, int] | None, fit: str, cache_mb: int) -> DataSettings:

@@ -44,6 +44,8 @@ class _Row(NamedTuple):
 def compare(trainer: Trainer, clips: Sequence[Clip], picture: Path, *, are_held_out: bool) -> dict[str, Any]:
     """Translate the first pairs of some clips, draw the worst result beside its input and target, and warn if there is no gain.
 
+    Inputs that are smaller than their targets are enlarged by a Lanczos filter.
+
     Returns:
         the number of pairs, the PSNR of the inputs and of the results in dB, and the path of the picture.
     """
@@ -76,7 +78,9 @@ def _translated(trainer: Trainer, clip: Clip, num_frames: int) -> Iterator[_Row]
         condition = Condition(frames=runtime.place(torch.from_numpy(padded)[None, None]))
         with torch.no_grad(), trainer.averaged(), runtime.autocast():
             output, carry = translator.translate(condition, carry)
-        height, width = given.shape[:2]
+        height, width = target.shape[:2]
+        if given.shape != target.shape:
+            given = cv2.resize(given, (width, height), interpolation=cv2.INTER_LANCZOS4)
         yield _Row(given, pixels.to_pixels(output.frames[0, 0, :, :height, :width]), target)
 
 

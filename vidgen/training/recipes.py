@@ -34,6 +34,7 @@ OF_LABELS, OF_EDGES, OF_STILLS = "vid2vid/one_clip_lean", "vid2vid/one_clip", "p
 OF_STREETS, OF_RETOUCHING = "vid2vid/street_enhancer", "sims/street"
 OF_RENDERED_DRIVES = "vid2vid/street_gan"
 OF_PAIRS, OF_TEXTURED_PAIRS = "vid2vid/paired", "vid2vid/paired_texture"
+OF_UPSCALING = "vid2vid/paired_upscale"
 _STREET_CANVASES = 96
 _STREET_STILL_EPOCHS = 2000
 """Single frames teach a look at half the cost, and the included generator knows motion already."""
@@ -62,7 +63,8 @@ _MANY_CLIPS = 4
 _MOST_KEPT, _MOST_DECODED = 1500, 4e9
 _PAIRS_BYTES, _BYTES_PER_PAIR_OF_PIXELS = 2 << 30, 6
 """Memory for the frames of paired video, which are kept at their full size."""
-_PAIRS_CROP, _PAIRS_CROP_STEP = 96, 16
+_MATCHES_EXPOSURE = "data.paired_video.matches_exposure"
+_PAIRS_CROP, _UPSCALING_CROP = (96, 16), (32, 4)
 """The side of the crops in the recipes for paired video, and the step by which it is reduced for smaller pictures."""
 
 
@@ -172,8 +174,8 @@ class Recipe:
 
 
 def _way_of_reading(settings: RunSettings) -> tuple[object, ...]:
-    condition = settings.data.condition
-    return settings.model.kind, settings.data.target, condition.labels, condition.pictures, condition.canvas is None
+    condition, upscale = settings.data.condition, settings.data.upscale
+    return settings.model.kind, settings.data.target, condition.labels, condition.pictures, condition.canvas is None, upscale
 
 
 def _covers(changed: str, key: str) -> bool:
@@ -193,6 +195,7 @@ def choose(
     target: str | Path | None = None,
     texture: bool = False,
     paired_generator: bool = True,
+    upscale: int | None = None,
 ) -> Recipe:
     """Choose the configuration for a clip, a folder of its frames, a folder of clips, or a data set.
 
@@ -205,13 +208,14 @@ def choose(
         target: what the clips at `where` are to be translated into, frame by frame.
         texture: paired video also trains against discriminators, to draw texture that its input lacks.
         paired_generator: paired video gets the generator that is made for it, and not that of the other clips.
+        upscale: learn to enlarge by this factor, from reduced copies of the clips.
 
     Raises:
         ConfigError: `texture` is set for other data than paired video.
         PhotosError: the images are not frames of a clip.
         InputError: there is no clip, or none is long enough.
     """
-    found = survey(where, target)
+    found = survey(where, target, upscale)
     if found.is_paired and not paired_generator:
         _check_texture(found, texture, is_paired=False)
         return _for_clips(found, OF_EDGES)
@@ -237,6 +241,8 @@ def recipe_for(
     if initial is not None and rows is not None and "filmed_drives" in own:
         return _for_filmed_drives(found, initial, rows)
     if found.is_paired:
+        if found.data.upscale > 1:
+            return _for_pairs(found, OF_UPSCALING)
         configuration = OF_TEXTURED_PAIRS if texture else _for_own_generator(sets) if initial is None else own.get("pairs")
         if configuration is not None:
             return _for_pairs(found, configuration)
@@ -320,6 +326,8 @@ def _values_of_data(data: DataSettings) -> dict[str, Any]:
     """Return the keys that say where the targets and their input are."""
     places = data.model_dump(include={"layout", "target", "pairs", "validation"})
     values = {"data.root": str(data.root), **{f"data.{key}": value for key, value in places.items()}}
+    if data.upscale > 1:
+        values |= {"data.upscale": data.upscale, "data.reduces_inputs": data.reduces_inputs}
     if data.sequences is not None:
         values["data.sequences"] = list(data.sequences)
     if (labels := data.condition.labels) is not None:
@@ -337,8 +345,14 @@ def _for_pairs(found: Survey, configuration: str) -> Recipe:
     notes = []
     if found.is_change_coarse and configuration != OF_TEXTURED_PAIRS:
         values[REDUCES_FRAMES] = True
-    if len(set(sizes)) > 1 and (side := min(map(min, sizes))) < _PAIRS_CROP:
-        side = max(1, side // _PAIRS_CROP_STEP) * _PAIRS_CROP_STEP
+    if found.keeps_colors or found.is_exposure_uneven:
+        values["data.paired_video.varies_crops"] = True
+    if found.is_exposure_uneven:
+        values[_MATCHES_EXPOSURE] = True
+        notes.append(f"the pairs differ in exposure, each in its own way, so it keeps the input's; see {_MATCHES_EXPOSURE}")
+    crop, step = _PAIRS_CROP if found.data.upscale == 1 else _UPSCALING_CROP
+    if len(set(sizes)) > 1 and (side := min(min(clip.input_size) for clip in found.sequences)) < crop:
+        side = max(1, side // step) * step
         values |= {"data.crop_width": side, "data.crop_height": side}
         notes.append(f"its crops have {side}x{side} pixels, which the smallest picture allows")
     if found.has_motion and max(counts) >= MIN_FRAMES:
@@ -349,8 +363,15 @@ def _for_pairs(found: Survey, configuration: str) -> Recipe:
         notes.append(f"there are no {MIN_FRAMES} consecutive pairs to learn steadiness from, so it translates each frame alone")
     clips = f" in {len(counts)} clips" if len(counts) > 1 and found.data.pairs == "sequences" else ""
     size = f"{sizes[0][1]}x{sizes[0][0]}" if len(set(sizes)) == 1 else "several sizes"
-    material = f"{sum(counts)} pair{'s' * (sum(counts) > 1)} of {size}{clips}; the model translates {describe_pair(found.data)}"
+    material = f"{sum(counts)} pair{'s' * (sum(counts) > 1)} of {size}{clips}; the model {_described_change(found.data)}"
     return _recipe(found, configuration, values, material, *notes)
+
+
+def _described_change(data: DataSettings) -> str:
+    if data.upscale == 1:
+        return f"translates {describe_pair(data)}"
+    change = f"translates {describe_pair(data)}, and enlarges {data.upscale} times"
+    return f"{change}; its inputs are reduced copies" if data.reduces_inputs else change
 
 
 def _for_clips(found: Survey, configuration: str, *notes: str) -> Recipe:

@@ -280,7 +280,8 @@ class Recorder:
             return []
         if frames.shape[1] < 3:
             return list(to_pixels(frames[:, :1].expand(-1, 3, -1, -1)))
-        return list(to_pixels(frames[:, :3]))
+        upscale = clips.settings.upscale
+        return list(to_pixels(frames[:, :3].repeat_interleave(upscale, -2).repeat_interleave(upscale, -1)))
 
 
 def sample_batches(clips: Clips, num_frames: int, num_past_frames: int) -> list[Batch]:
@@ -289,15 +290,21 @@ def sample_batches(clips: Clips, num_frames: int, num_past_frames: int) -> list[
     indices = np.linspace(0, len(clips.sequences) - 1, count).astype(int).tolist()
     batches = [clips.excerpt(index, 0, num_frames + num_past_frames, num_past_frames, with_flow=False) for index in indices]
     if clips.settings.paired_video is not None:
-        batches = [batch.map(_middle) for batch in batches]
+        batches = [_middle(batch, clips.settings.upscale) for batch in batches]
     return [batch for batch in batches if batch.target.shape == batches[0].target.shape]
 
 
-def _middle(frames: Tensor) -> Tensor:
-    """Crop [...,H,W] to at most the size of a sample of paired video."""
-    rows, columns = _PAIRED_SAMPLE_SIZE
-    top, left = max(0, frames.shape[-2] - rows) // 2, max(0, frames.shape[-1] - columns) // 2
-    return frames[..., top : top + rows, left : left + columns]
+def _middle(batch: Batch, upscale: int) -> Batch:
+    """Crop paired video to at most the size of a sample."""
+    height, width = batch.condition.main.shape[-2:]
+    rows, columns = (side // 2 ** math.ceil(math.log2(upscale)) for side in _PAIRED_SAMPLE_SIZE)
+    top, left = max(0, height - rows) // 2, max(0, width - columns) // 2
+
+    def cropped(frames: Tensor) -> Tensor:
+        scale = frames.shape[-1] // width
+        return frames[..., scale * top : scale * (top + rows), scale * left : scale * (left + columns)]
+
+    return batch.map(cropped)
 
 
 def _summary_writer(folder: Folder) -> Any:

@@ -74,8 +74,17 @@ def follow_data(settings: RunSettings, table: LabelTable | None, size: tuple[int
         has_camera_flow=condition.camera_flow,
         has_library=has_library,
         label_lineages=tuple(map(lineage, table.names)) if table else (),
+        upscale=settings.data.upscale,
     )
-    return settings.model_copy(update={"model": settings.model.following(facts)})
+    model = settings.model.following(facts)
+    if model.result_scale() != facts.upscale:
+        raise ConfigError(
+            f"data.upscale: the sizes of targets and inputs have a ratio of {facts.upscale}, "
+            f"but this model draws at a ratio of {model.result_scale()}"
+        )
+    if facts.upscale > 1 and settings.data.paired_video is None:
+        raise ConfigError("data.upscale: needs data.paired_video, as in the configuration vid2vid/paired_upscale")
+    return settings.model_copy(update={"model": model})
 
 
 def model_card(

@@ -57,6 +57,7 @@ def train(
     target: Path | str | None = None,
     texture: bool = False,
     started: float | None = None,
+    upscale: int | None = None,
 ) -> dict[str, Any]:
     """Train the run in folder `out`, or resume it.
 
@@ -79,7 +80,7 @@ def train(
         requeue: raise `Unfinished` if the run stops before its end, because of `stop_after_seconds` or a signal.
         dry_run: report sizes and memory instead of training.
         init: sets `train.init`: weights to start a new run from.
-        target, texture: for paired video; see `vidgen.training.recipes.choose`.
+        target, texture, upscale: for paired video; see `vidgen.training.recipes.choose`.
         started: when the time limit began, by `time.monotonic`; by default with this call.
 
     Returns:
@@ -97,7 +98,7 @@ def train(
     request = Request(sets, steps, precision, init, texture, has_time_limit=time_limit_seconds is not None)
     control = Control(started, time_limit_seconds, stop_after_seconds, resume, overwrite, requeue, init)
 
-    subject, folder = _subject_and_folder(config, out, target, request)
+    subject, folder = _subject_and_folder(config, out, target, upscale, request)
     if not dry_run:
         folder.check()
     planned = _planned(subject, folder, request, overwrite=overwrite)
@@ -118,17 +119,17 @@ def train(
 
 
 def _subject_and_folder(
-    config: Path | str | Recipe | None, out: Path | str | None, target: Path | str | None, request: Request
+    config: Path | str | Recipe | None, out: Path | str | None, target: Path | str | None, upscale: int | None, request: Request
 ) -> tuple[Survey | Recipe | Path, Folder]:
     """Tell what `config` stands for: surveyed data, a recipe or a configuration file. Return it with the folder of the run."""
     subject = Path(config) if isinstance(config, str) else config
     if isinstance(subject, Path) and (subject / run.CONFIG).is_file():
         subject, out = subject / run.CONFIG, out or subject
     elif isinstance(subject, Path) and recipes.is_material(subject):
-        found = _surveyed(subject, target)
+        found = _surveyed(subject, target, upscale)
         return found, Folder(Path(out or _RUNS / recipes.name_of(found)))
-    if target is not None or request.texture:
-        option = "texture" if request.texture else "target"
+    if target is not None or request.texture or upscale is not None:
+        option = "texture" if request.texture else "upscale" if target is None else "target"
         raise ConfigError(f"`{option}`: needs a clip or a folder as input, not a configuration or a run")
     if subject is not None:
         return subject, Folder(Path(out or _RUNS / (subject.name if isinstance(subject, Recipe) else subject.stem)))
@@ -138,9 +139,9 @@ def _subject_and_folder(
     return folder.config, folder
 
 
-def _surveyed(material: Path, target: Path | str | None) -> Survey:
+def _surveyed(material: Path, target: Path | str | None, upscale: int | None) -> Survey:
     try:
-        return survey(material, target)
+        return survey(material, target, upscale)
     except PhotosError as error:
         raise PhotosError(str(error), hint="for a photo, no training is needed: vidgen animate PHOTO") from error
 

@@ -317,7 +317,8 @@ class Recurrence(Translator[Carry]):
     def _empty_past(self, num_videos: int, size: tuple[int, int], num_scales: int, device: torch.device) -> tuple[Tensor, ...]:
         if self.num_past_frames == 0:
             return ()
-        return frame_pyramid(torch.zeros(num_videos, self.num_past_frames, 3, *size, device=device), num_scales)
+        height, width = (self.upscale * side for side in size)
+        return frame_pyramid(torch.zeros(num_videos, self.num_past_frames, 3, height, width, device=device), num_scales)
 
     def _empty_memory(self, condition: Condition) -> Tensors:
         main = condition.main

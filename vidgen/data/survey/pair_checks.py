@@ -47,9 +47,10 @@ def check_pairs(clips: Sequence[Clip], *, is_thorough: bool = False) -> list[str
     Raises:
         InputError: the inputs equal their targets, or a frame cannot be read.
     """
+    is_upscaled, clips = clips[0].upscale > 1, [clip.at_input_size() for clip in clips]
     places = [(clip, index) for clip in clips for index in spread_over(range(clip.num_frames), _NUM_SAMPLES)]
     samples = spread_over(places, _NUM_SAMPLES)
-    if all(np.array_equal(*_pair(*sample)) for sample in samples) and all(map(_is_unchanged, clips)):
+    if not is_upscaled and all(np.array_equal(*_pair(*sample)) for sample in samples) and all(map(_is_unchanged, clips)):
         raise InputError(f"{input_of(clips[0]).name}: has the same pixels as {clips[0].target.name}, so there is nothing to learn")
 
     usual_fit = np.median([_fit(*_pair(*sample)) for sample in samples])

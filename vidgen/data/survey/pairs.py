@@ -12,6 +12,7 @@ from pathlib import Path
 from vidgen.data.layouts import SPLITS, split_of, words_of
 from vidgen.data.sequences import match_sequences, paths_of
 from vidgen.data.settings import ConditionSettings, DataSettings, FileInput
+from vidgen.data.sizes import upscale_between
 from vidgen.data.stills import match_names
 from vidgen.data.survey import contents
 from vidgen.data.survey.layout import Layout, pair_command, shown
@@ -59,6 +60,8 @@ class Candidate:
             return True
         if self.is_one_scene is False:
             return False
+        if self.data.upscale > 1 and not self.direction.words:  # they may be clips and their proxies
+            return self.data.pairs != "sequences" and bool(self.is_one_scene)
         may_be_takes = self.data.pairs == "sequences" and (self._has_videos or not self.direction.words)
         is_certain = not may_be_takes and (self.is_one_scene or self.direction.is_named_twice)
         return is_certain or not match_sequences(self.data).faults
@@ -107,11 +110,18 @@ def read_as_pair(root: Path, source: str, target: str, *, is_given: bool = False
         is_given: whether the user paired the places. Equally many files with unrelated names are then paired in order.
     """
     condition = ConditionSettings(pictures=(f"./{source}" if source in _NAMES_OF_ROLES else source,))
-    clips = DataSettings(root=root, target=target, condition=condition)
+    data = DataSettings(root=root, target=target, condition=condition)
     with suppress(InputError):  # it is reported when they are opened
-        if any(_are_stills(_images_of_clip(given), _images_of_clip(wanted), is_given) for given, wanted in _partners(clips)):
-            return clips.model_copy(update={"pairs": "stills"})
-    return clips
+        if any(_are_stills(_images_of_clip(given), _images_of_clip(wanted), is_given) for given, wanted in _partners(data)):
+            data = data.model_copy(update={"pairs": "stills"})
+        data = data.model_copy(update={"upscale": _upscale_of(data)})
+    return data
+
+
+def _upscale_of(data: DataSettings) -> int:
+    """Return how many times as large the first target is as its input, or 1 if no model could learn that."""
+    ratios = (upscale_between(open_source(given).size, open_source(wanted).size) for given, wanted in _partners(data))
+    return next(ratios, None) or 1
 
 
 def are_crossed(first: Sequence[Path], second: Sequence[Path]) -> bool:

@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
+import numpy as np
+
+from vidgen import config
 from vidgen.data.layouts import split_of
-from vidgen.data.paired_detail import gains_by_reducing
+from vidgen.data.paired_detail import differ_in_exposure, gains_by_reducing, have_same_colors
 from vidgen.data.rendered import files as rendered
 from vidgen.data.sequences import Sequence as Clip
 from vidgen.data.sequences import find_sequences, validation_of
@@ -20,7 +24,7 @@ from vidgen.data.survey.contents import NUM_COMPARED, are_consecutive, can_be_tr
 from vidgen.data.survey.folders import downloaded, find_layouts
 from vidgen.data.survey.layout import Layout, shown
 from vidgen.data.survey.pairs import given_pair
-from vidgen.errors import InputError
+from vidgen.errors import ConfigError, InputError
 from vidgen.media import paths
 from vidgen.media.folders import videos_in
 from vidgen.media.frames import open_source
@@ -30,7 +34,7 @@ from vidgen.media.labels import is_named, named
 from vidgen.media.sampling import spread_over
 
 _MOST_CORRECTED_FRAMES = 32
-_NUM_REDUCED_PAIRS = 3
+_NUM_REDUCED_PAIRS, _NUM_COMPARED_PAIRS = 3, 8
 
 
 @dataclass(frozen=True)
@@ -46,6 +50,8 @@ class Survey:
         is_street: whether it is a data set whose label maps have the classes of streets.
         is_rendered: whether it is a data set of the street renderer, whose flow and occlusion are known.
         is_change_coarse: of paired video, whether the change is better learned at the size of the flow.
+        keeps_colors: whether targets that are larger than their inputs only add detail to them.
+        is_exposure_uneven: whether pairs of stills differ mainly in detail, and besides in brightness, each in its own way.
         is_guessed: whether the sides and roles were found in a folder, and not given.
         notes: why it is read like this, a line each.
         doubts: what may not be as the user meant it, a line each.
@@ -61,6 +67,8 @@ class Survey:
     is_street: bool = False
     is_rendered: bool = False
     is_change_coarse: bool = False
+    keeps_colors: bool = False
+    is_exposure_uneven: bool = False
     is_guessed: bool = False
     notes: tuple[str, ...] = ()
     doubts: tuple[str, ...] = ()
@@ -73,20 +81,24 @@ class Survey:
         return bool(self.data.condition.pictures)
 
 
-def survey(where: str | Path, target: str | Path | None = None) -> Survey:
+def survey(where: str | Path, target: str | Path | None = None, upscale: int | None = None) -> Survey:
     """Find the training data at a path. Of a data set with splits, that is train; no file of test is opened.
 
     Args:
         target: what the clips at `where` are to be translated into.
+        upscale: the inputs are the clips at `where`, reduced by this factor. By default, those clips are the targets too.
 
     Raises:
+        ConfigError: the targets are larger than the inputs already, by another factor than `upscale`.
         PhotosError: the images are not frames of a clip, and have no label maps.
         InputError: there is nothing usable.
     """
     path = Path(paths.expanded(where))
     path = path if path.name not in ("", "..") else Path(os.path.abspath(path))
     if target is not None:
-        return _of_pairs(path, given_pair(path, Path(paths.expanded(target))).data)
+        return _of_pairs(path, _with_upscale(given_pair(path, Path(paths.expanded(target))).data, upscale))
+    if upscale is not None:
+        return _of_pairs(path, _with_upscale(_for_upscaling(path), upscale))
     if rendered.options_of(path) is not None:
         drives = DataSettings(root=path, target="train/images")
         return Survey(path, drives, find_sequences(drives), is_rendered=True)
@@ -100,6 +112,26 @@ def survey(where: str | Path, target: str | Path | None = None) -> Survey:
         found = _of_layout(path, layout, validation)
     notes, doubts = (*layout.notes, *found.notes), (*layout.doubts, *found.doubts)
     return replace(found, is_guessed=path.is_dir(), notes=notes, doubts=doubts, direction_doubt=layout.direction_doubt)
+
+
+def _for_upscaling(path: Path) -> DataSettings:
+    """Return the paired video in a folder, or else the clips or photos at a path as their own input."""
+    if path.is_dir():
+        with suppress(InputError):
+            train, validation = (clips, None) if (clips := clips_at(path)) else _training_splits(path)
+            if train.source:
+                return _chosen_folders(train, validation)
+    return given_pair(path, path).data
+
+
+def _with_upscale(data: DataSettings, upscale: int | None) -> DataSettings:
+    if upscale is None or upscale == data.upscale:
+        return data
+    if data.upscale > 1:
+        raise ConfigError(
+            f"`upscale` {upscale}: the targets are {data.upscale} times as large as their inputs", hint="leave it out"
+        )
+    return config.from_data({**data.model_dump(mode="json"), "upscale": upscale, "reduces_inputs": True}, DataSettings, "`upscale`")
 
 
 def find_split(path: Path, split: str) -> Layout:
@@ -158,7 +190,7 @@ def _chosen_folders(train: Layout, validation: Layout | None) -> DataSettings:
     data, labels = train.data, train.data.condition.labels
     chosen: dict[str, Any] = {"root": data.root, "target": data.target, "pairs": data.pairs, "sequences": data.sequences}
     if train.source:
-        chosen["condition"] = {"pictures": [train.source]}
+        chosen |= {"condition": {"pictures": [train.source]}, "upscale": data.upscale}
     elif labels:
         table = table_written_for(data.root, labels.folder)
         chosen["condition"] = {"labels": {"folder": labels.folder, "table": labels.table if table == "discover" else table}}
@@ -188,7 +220,12 @@ def _of_pairs(path: Path, data: DataSettings) -> Survey:
         if not _has_few_targets(data):
             raise
         raise InputError(str(error), hint="to learn from a few corrected frames of a clip: vidgen keyframes CLIP FRAMES") from error
-    return Survey(path, data, sequences, are_consecutive(sequences), is_change_coarse=_is_change_coarse(sequences))
+    found = Survey(path, data, sequences, are_consecutive(sequences), is_change_coarse=_is_change_coarse(sequences))
+    if data.upscale > 1:
+        found = replace(found, keeps_colors=have_same_colors(_some_pairs(sequences, _NUM_REDUCED_PAIRS)))
+    if not found.has_motion:
+        found = replace(found, is_exposure_uneven=differ_in_exposure(_some_pairs(sequences, _NUM_COMPARED_PAIRS)))
+    return found
 
 
 def _is_change_coarse(clips: Sequence[Clip]) -> bool:
@@ -196,9 +233,15 @@ def _is_change_coarse(clips: Sequence[Clip]) -> bool:
     if len({source.size for clip in clips for source in clip.roles}) > 1:
         return False
     width, height = flow_size(clips[0].target.size)
-    places = spread_over([(clip, index) for clip in clips for index in range(clip.num_frames)], _NUM_REDUCED_PAIRS)
-    pairs = (clip.read(index).values() for clip, index in places)
-    return gains_by_reducing(((given.pixels, target.pixels) for target, given in pairs), (height, width))
+    return gains_by_reducing(_some_pairs(clips, _NUM_REDUCED_PAIRS), (height, width))
+
+
+def _some_pairs(clips: Sequence[Clip], count: int) -> Iterator[tuple[np.ndarray, np.ndarray]]:
+    """Read evenly spaced inputs and their targets, both at the input's size."""
+    places = [(clip, index) for clip in clips for index in range(clip.num_frames)]
+    for clip, index in spread_over(places, count):
+        target, given = clip.at_input_size().read(index).values()
+        yield given.pixels, target.pixels
 
 
 def _has_few_targets(data: DataSettings) -> bool:

@@ -41,6 +41,7 @@ class DataFacts:
         has_canvas, has_camera_flow: whether these are made from the label maps.
         has_library: whether the canvases of clips are painted from a library, as in use.
         label_lineages: the standard name of each label, followed by those of ever more general classes.
+        upscale: how many times as wide and high the ground truth is as the condition. `size` is then that of the condition.
     """
 
     num_labels: int
@@ -53,6 +54,7 @@ class DataFacts:
     has_camera_flow: bool = False
     has_library: bool = False
     label_lineages: tuple[tuple[str, ...], ...] = ()
+    upscale: int = 1
 
 
 class ModelConfig(Settings):
@@ -84,6 +86,10 @@ class ModelConfig(Settings):
     def learning_size(self) -> tuple[int, int] | None:
         """Return the (height, width) to which the model reduces frames of any size, if it does."""
         return None
+
+    def result_scale(self) -> int:
+        """Return how many times as wide and high the model's frames are as its inputs."""
+        return 1
 
     def _filled(self, **found: object) -> Self:
         for name, value in found.items():

@@ -9,6 +9,9 @@ frame, with a share of 0. For colorizing it keeps only what that frame added to 
 The U-Net never sees its own results, so errors cannot grow along a video, however long it is.
 
 With `reduces_frames`, all of this happens at the size of the flow, and the frame is enlarged with the input as its guide.
+With `upscale`, the U-Net works at the input's size, and its last layer enlarges. The past is as large as the result, and takes over
+only what the small input can show of the drawn frame. So it collects finer detail from frames whose pixels fall on other places.
+That is back-projection: Irani and Peleg, "Improving Resolution by Image Registration", 1991.
 """
 
 from __future__ import annotations
@@ -43,7 +46,7 @@ _LEAST_DEVIATION = 0.01
 _NUM_FITTED_PIXELS = 10_000
 """Of each frame, for the color map."""
 _HEAD_CHANNELS = 4 * 4
-"""A gain and three residuals for each of 2x2 pixels. Muon would leave so narrow a layer to Adam, which learns it more slowly."""
+"""A gain and three residuals for 2x2 pixels. Muon would leave so narrow a layer to Adam, which learns it more slowly."""
 _HEAD_SCALE = 0.25
 """Corrections are small, so the last layer takes smaller steps."""
 _MOST_KEPT = 0.95
@@ -131,16 +134,17 @@ class ResidualBlock(nn.Module):
 
 
 class UNet(nn.Module):
-    """Predicts a gain and a residual for each pixel, both 0 at first. No layer works at the full size, or normalizes its input."""
+    """Predicts a gain and a residual for each pixel, both 0 at first. No layer normalizes, or works at the result's size."""
 
-    def __init__(self, channels: tuple[int, ...]) -> None:
+    def __init__(self, channels: tuple[int, ...], upscale: int = 1) -> None:
         super().__init__()
         levels = list(itertools.pairwise(channels))
-        self.stem = nn.Conv2d(3, channels[0], 4, stride=2, padding=1)
+        self.tile = max(2, upscale)
+        self.stem = nn.Conv2d(3, channels[0], 4, stride=2, padding=1) if upscale == 1 else nn.Conv2d(3, channels[0], 3, padding=1)
         self.down = nn.ModuleList(nn.Sequential(nn.Conv2d(fine, coarse, 2, 2), ResidualBlock(coarse)) for fine, coarse in levels)
         self.narrow = nn.ModuleList(nn.Conv2d(coarse, fine, 1) for fine, coarse in reversed(levels))
         self.up = nn.ModuleList(nn.Conv2d(fine, fine, 3, padding=1) for fine, _ in reversed(levels))
-        self.head = _starting_at_zero(nn.Conv2d(channels[0], _HEAD_CHANNELS, 3, padding=1))
+        self.head = _starting_at_zero(nn.Conv2d(channels[0], 4 * self.tile**2, 3, padding=1))
 
     def forward(self, images: Tensor) -> tuple[Tensor, Tensor]:
         """Return the gain [N,1,H,W] and the residual [N,3,H,W] for standardized images."""
@@ -151,7 +155,7 @@ class UNet(nn.Module):
         for narrow, conv in zip(self.narrow, self.up, strict=True):
             features = skips.pop() + enlarged(narrow(features))
             features = features + convolved(conv, features, slope=0)
-        gain, residual = F.pixel_shuffle(_HEAD_SCALE * self.head(features).float().contiguous(), 2).split([1, 3], dim=1)
+        gain, residual = F.pixel_shuffle(_HEAD_SCALE * self.head(features).float().contiguous(), self.tile).split([1, 3], dim=1)
         return gain, residual
 
 
@@ -229,15 +233,20 @@ class PairedNetwork(nn.Module):
     def __init__(self, settings: PairedSettings, *, has_past: bool) -> None:
         super().__init__()
         self.color = ColorMap()
-        self.unet = UNet(settings.channels)
+        self.upscale = settings.upscale
+        self.unet = UNet(settings.channels, settings.upscale)
         if has_past:
             self.flow = InputFlow(settings.flow_size)
             self.gate = Gate()
 
+    def at_result_size(self, images: Tensor) -> Tensor:
+        """Enlarge inputs [N,C,H,W] by bicubic interpolation, if results are larger."""
+        return images if self.upscale == 1 else F.interpolate(images.float(), scale_factor=float(self.upscale), mode="bicubic")
+
     def draw(self, image: Tensor) -> Tensor:
         """Translate [N,3,H,W] without the past. The result may exceed -1..1."""
         gain, residual = self.unet(self.color.standardized(image))
-        mapped = self.color(image)
+        mapped = self.at_result_size(self.color(image))
         return torch.addcmul(mapped + residual, gain, mapped + 1)
 
     def carry_over(self, image: Tensor, drawn: Tensor, past: Tensor, flow: Tensor) -> Drawing:
@@ -248,7 +257,11 @@ class PairedNetwork(nn.Module):
         """
         frame_before, image_before = warp_bicubic(past, flow).split(3, dim=1)
         input_change = image - image_before
-        expected_change, drawn_change = self.color.of_change(input_change), drawn - frame_before
+        drawn_change = drawn - frame_before
+        if self.upscale == 1:
+            expected_change = self.color.of_change(input_change)
+        else:
+            expected_change = self.at_result_size(F.avg_pool2d(drawn_change, self.upscale))
         trust, followed = self.gate(input_change / self.color.deviation, drawn_change, drawn_change - expected_change)
         warped = torch.addcmul(frame_before, followed, expected_change).clamp(-1, 1)
         kept = _share_of_past((drawn - warped).detach(), trust)
@@ -266,6 +279,7 @@ class PairedModel(Vid2Vid):
         self.size_multiple = 2 ** len(self.settings.channels)
         self.num_primer_frames = 0
         self.changes_footage = True
+        self.upscale = self.settings.upscale
         self.add_patch_discriminators()
         self.add_feature_discriminator()
         if self.num_past_frames:
@@ -313,7 +327,7 @@ class PairedModel(Vid2Vid):
         if not self.num_past_frames:
             return Drawing(drawn)
 
-        image_before = inputs.before[-1]["frames"]
+        image, image_before = network.at_result_size(image), network.at_result_size(inputs.before[-1]["frames"])
         past = torch.cat([inputs.previous, image_before], dim=1).contiguous()
         if training is None or training.batch.flow is None:
             flow = network.flow(image, image_before, network.color)
@@ -379,7 +393,8 @@ class PairedModel(Vid2Vid):
 
 def _sampled_colors(batch: Batch) -> Tensor:
     """Return the colors of some pixels of the input, above those of the target: [6,P]."""
-    pairs = fold_time(torch.cat([batch.condition.tensors["frames"], batch.target], dim=2)).transpose(0, 1).flatten(1)
+    given, target = fold_time(batch.condition.tensors["frames"]), fold_time(batch.target)
+    pairs = torch.cat([given, F.avg_pool2d(target, target.shape[-1] // given.shape[-1])], dim=1).transpose(0, 1).flatten(1)
     return pairs[:, :: max(1, pairs.shape[1] // _NUM_FITTED_PIXELS) | 1].clone()  # an odd step meets all columns
 
 

@@ -69,6 +69,10 @@ class GeneratorSettings(Settings):
         """Return the (height, width) to which the generator reduces frames of any size, if it does."""
         return None
 
+    def result_scale(self) -> int:
+        """Return how many times as wide and high its frames are as its inputs."""
+        return 1
+
 
 class Region(Settings):
     """A part of the image, such as the face, with its own discriminator: a square of a quarter of the width around it."""
@@ -216,7 +220,13 @@ class BaseConfig(ConditionalConfig):
         generator = self.generator.following(facts)
         if facts.has_library and self.features is None:
             raise ConfigError("model.features: is not set, but the enhancer learns from pretrained features")
-        return super().following(facts)._filled(use_camera_flow=facts.has_camera_flow).model_copy(update={"generator": generator})
+        followed = super().following(facts)._filled(use_camera_flow=facts.has_camera_flow)
+        if generator.result_scale() != self.generator.result_scale():
+            try:
+                generator.check(self)
+            except ValueError as error:
+                raise ConfigError(f"model.{error}") from error
+        return followed.model_copy(update={"generator": generator})
 
     def recipes(self) -> Mapping[Material, str]:
         return self.generator.recipes()
@@ -226,6 +236,9 @@ class BaseConfig(ConditionalConfig):
 
     def learning_size(self) -> tuple[int, int] | None:
         return self.generator.learning_size()
+
+    def result_scale(self) -> int:
+        return self.generator.result_scale()
 
     def for_use(self) -> Self:
         discriminators = self.discriminators.model_copy(update={"patch": False, "num_temporal_scales": 0, "region": None})

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Annotated, Literal
+from typing import Annotated, Literal, Self
 
 from pydantic import Field
 
 from vidgen.errors import ConfigError
 from vidgen.translators.settings import Count, DataFacts, Material, Weight
-from vidgen.vid2vid.settings.base import GeneratorSettings
+from vidgen.vid2vid.settings.base import BaseConfig, GeneratorSettings
 
 _FlowSide = Annotated[int, Field(ge=128, multiple_of=32)]
 
@@ -22,7 +22,9 @@ class PairedSettings(GeneratorSettings):
 
     kind: Literal["paired"] = "paired"
     channels: Annotated[tuple[Count, ...], Field(min_length=2)] = (24, 48, 64, 64)
-    """Widths of the U-Net at a half of the frame's size, a quarter, and so on."""
+    """Widths of the U-Net at a half of the frame's size, a quarter, and so on. With `upscale`, the first is at the input's size."""
+    upscale: Annotated[int, Field(ge=1, le=4)] = 1
+    """How many times as wide and high the result is as the input; `data.upscale` sets it."""
     flow_width: _FlowSide = 448
     flow_height: _FlowSide = 256
     """Frames of any size are resized to this for their optical flow."""
@@ -42,7 +44,18 @@ class PairedSettings(GeneratorSettings):
         return self.flow_height, self.flow_width
 
     def recipes(self) -> Mapping[Material, str]:
-        return {"pairs": "vid2vid/paired"}
+        return {"pairs": "vid2vid/paired" if self.upscale == 1 else "vid2vid/paired_upscale"}
+
+    def result_scale(self) -> int:
+        return self.upscale
+
+    def check(self, config: BaseConfig) -> None:
+        super().check(config)
+        if self.upscale > 1 and self.reduces_frames:
+            raise ValueError("generator.reduces_frames: cannot add the detail that upscale needs")
+        judges = config.discriminators
+        if self.upscale > 1 and (judges.patch or judges.region or config.features):
+            raise ValueError("generator.upscale: discriminators.patch, discriminators.region and features need frames of one size")
 
     def learning_size(self) -> tuple[int, int] | None:
         return self.flow_size if self.reduces_frames else None
@@ -51,3 +64,7 @@ class PairedSettings(GeneratorSettings):
         super().check_data(facts)
         if facts.num_labels or facts.has_instances or facts.condition_channels != 3:
             raise ConfigError("data.condition: the generator paired needs one folder in pictures, and no other input")
+
+    def following(self, facts: DataFacts) -> Self:
+        self.check_data(facts)
+        return self.model_copy(update={"upscale": facts.upscale}) if self.upscale == 1 else self

@@ -12,6 +12,7 @@ from tests.studio.test_edits import finish
 from tests.studio.test_jobs import assert_command_makes, bundle, dropped, flickering
 from vidgen.media import images
 from vidgen.studio.jobs import Job
+from vidgen.studio.projects import Projects
 
 folder, client, _in_an_empty_folder = test_jobs.folder, test_jobs.client, test_jobs._in_an_empty_folder
 FRAMES = flickering(0)
@@ -77,6 +78,17 @@ def test_corrected_frames_are_told_from_thumbnails(client):
     change = change_of(client, dropped(client, {"shot.mkv": shot, "shot_2.png": graded(2), "shot_12.png": graded(12)}))
     assert change["reasons"][0] == "you corrected frames 2, 12 of 16"
     assert [side["frames"] for side in change["sides"]] == [2, 2]
+
+
+def test_a_stored_change_opens_even_if_its_corrected_clip_was_deleted(client, folder):
+    project = dropped(client, {"shot.mkv": clip("shot.mkv")})
+    Projects(folder).get(project["id"]).update(further=["1/graded.mkv"])
+    learned = {"number": 1, "method": "pairs", "comparison": {"gain_db": 3.0}}
+    stored = {"source": "clip", "target": "file-1", "frames": None, "is_guessed": False, "learned": learned}
+    (folder / project["id"] / "change.json").write_text(json.dumps(stored))
+    assert client.get(f"/{project['id']}").json["has_change"]
+    change = change_of(client, project)
+    assert (change["learned"], change["problem"]) == (learned, "file-1: no such video")
 
 
 @pytest.mark.long

@@ -172,13 +172,16 @@ def add_dropped(projects: Projects, uploads: Sequence[Upload]) -> Project:
 
 def _add_clip_with_corrected_frames(projects: Projects, uploads: Sequence[Upload]) -> Project | None:
     """Make a project that learns a change, if these are one clip and some of its frames as they should look."""
-    clips = [one for one in uploads if one.is_video]
-    stills = [one for one in uploads if one.is_still]
-    if len(clips) != 1 or not 0 < len(stills) <= MAX_KEYS or not are_corrected_frames([one.path for one in stills], clips[0].path):
+    clips = [one for one in uploads if one.is_video] if len(uploads) <= 1 + MAX_KEYS else []
+    if len(clips) != 1:
         return None
-    project = projects.add(clips[0].path, clips[0].name)
+    (clip,) = clips
+    stills = [one for one in uploads if one.is_still and Path(one.name).stem != Path(clip.name).stem]  # that is its cover
+    if not stills or not are_corrected_frames([one.path for one in stills], clip.path):
+        return None
+    project = projects.add(clip.path, clip.name)
     with _removed_on_failure(project):
-        change_to(project, _keep(project, stills), Clip(clips[0].path).num_frames).save(project)
+        change_to(project, _keep(project, stills), Clip(clip.path).num_frames).save(project)
     return project
 
 

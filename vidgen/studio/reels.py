@@ -7,6 +7,7 @@ A reel is named `clip`, `video-1` for the first of several videos, `file-1` for 
 from __future__ import annotations
 
 import functools
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -55,7 +56,8 @@ def reels_of(project: Project) -> dict[str, Reel]:
     if details.clip is not None:
         reels["clip"] = Reel(details.name, project.folder / details.clip, project.clip_kind)
     for file in details.further:
-        reels[_reel_of_file(file)] = Reel(Path(file).stem, project.file(file))
+        with suppress(InputError):  # it was deleted to save space
+            reels[_reel_of_file(file)] = Reel(Path(file).stem, project.file(file))
     for result in results_of(project):
         reels[result.id] = Reel(result.title, result.path, "maps" if result.record.kind == "labels" else "pictures", result)
     return reels

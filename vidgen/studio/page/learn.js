@@ -71,7 +71,7 @@ function showControls() {
 function listResults(chosen) {
   const entry = (reel) => {
     const properties = { ariaPressed: reel === chosen, onclick: guarded(() => watchResult(reel)) };
-    return make("button", properties, reel.title, make("small", {}, `of ${reelOf(reel.before).title}`));
+    return make("button", properties, reel.title, make("small", {}, `of ${reelOf(reel.before)?.title ?? "a deleted clip"}`));
   };
   $("changed").replaceChildren(...results().toReversed().map(entry));
 }

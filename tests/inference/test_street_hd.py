@@ -279,6 +279,12 @@ def test_without_a_look_ahead_it_draws_the_frames_of_a_session(model):
     assert np.abs(drawn(model, *maps, look_ahead=0) - [session.step(one) for one in maps]).max() <= 2
 
 
+def test_a_look_ahead_beyond_the_limit_is_reported_as_it_is_used(model, tmp_path, caplog):
+    translation = model.translate(empty_street()[None], table=TABLE, frame_rate=Fraction(FPS), look_ahead=4)
+    assert translation.save(tmp_path / "street.mp4")["look_ahead_seconds"] == 30 / FPS
+    assert "at most 30 frames ahead, which are 1.5 seconds" in caplog.text
+
+
 def test_what_follows_a_cut_does_not_change_what_precedes_it(model):
     maps = [scene.labels for scene in drive(8, 4)]
     elsewhere = [scene.labels for scene in Drive(seed=7, road="highway", size=SIZE).frames(3)]

@@ -65,6 +65,9 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
+_MAX_LOOK_AHEAD_FRAMES = 30
+"""Of a model that is no renderer. Each frame that waits takes memory."""
+
 __all__ = ["Inputs", "Model", "Options", "Translated", "Translation", "load"]
 # This module is their public home, for help() and for pickles.
 Inputs.__module__ = Options.__module__ = Translated.__module__ = __name__
@@ -367,23 +370,29 @@ class Model:
         """
         options = options or Options()
         self._check_smoothing(options)
-        self._check_look_ahead(options.look_ahead_seconds)
+        self._check_look_ahead(inputs, options)
         chosen = {name: value for name, value in vars(options).items() if name not in ("smoothing", "look_ahead_seconds")}
         chosen["table"] = self.label_reader(options.table, inputs.main)
         session = self.session(inputs.main.size, **chosen)
         session.is_unrounded = isinstance(inputs.main, WorkingSource)
-        yield from generate(session, inputs, self.preview, options.smoothing, options.look_ahead_seconds)
+        yield from generate(session, inputs, self.preview, options.smoothing, self._look_ahead(inputs, options))
 
-    @property
-    def _usual_look_ahead(self) -> float | None:
-        """The seconds that it reads ahead by default; None if it cannot."""
-        return None if self._parts is None else self._parts.translator.look_ahead_seconds
+    def _look_ahead(self, inputs: Inputs, options: Options) -> float | None:
+        """Return the seconds that it will read ahead, or None if it cannot."""
+        usual = None if self._parts is None else self._parts.translator.look_ahead_seconds
+        if usual is None:
+            return None
+        wanted = usual if options.look_ahead_seconds is None else options.look_ahead_seconds
+        return min(wanted, float(_MAX_LOOK_AHEAD_FRAMES / inputs.main.frame_rate))
 
-    def _check_look_ahead(self, seconds: float | None) -> None:
-        if self._usual_look_ahead is None:
-            refuse_options(self.path, look_ahead=seconds or None)
-        elif seconds is not None and not 0 <= seconds < math.inf:
-            raise ConfigError(f"`look_ahead` {seconds:g}: expected 0 seconds or more")
+    def _check_look_ahead(self, inputs: Inputs, options: Options) -> None:
+        wanted, seconds = options.look_ahead_seconds or 0, self._look_ahead(inputs, options)
+        if seconds is None:
+            refuse_options(self.path, look_ahead=wanted or None)
+        elif not 0 <= wanted < math.inf:
+            raise ConfigError(f"`look_ahead` {wanted:g}: expected 0 seconds or more")
+        elif wanted > seconds:
+            log.warning("this model reads at most %d frames ahead, which are %.2g seconds", _MAX_LOOK_AHEAD_FRAMES, seconds)
 
     def _check_smoothing(self, options: Options) -> None:
         """Refuse it for sequential models, except those that `keyframes` may save in place of a per-frame one."""
@@ -401,9 +410,8 @@ class Model:
 
     def _details(self, inputs: Inputs, options: Options) -> Mapping[str, Any]:
         """Return what this kind of model adds to the JSON file beside a result."""
-        if self._usual_look_ahead is None:
-            return {}
-        return {"look_ahead_seconds": self._usual_look_ahead if options.look_ahead_seconds is None else options.look_ahead_seconds}
+        seconds = self._look_ahead(inputs, options)
+        return {} if seconds is None else {"look_ahead_seconds": seconds}
 
     def picture(
         self, main: Frame, further: Mapping[str, Frame], *, style: StyleAssignment | None = None, seed: int = 0

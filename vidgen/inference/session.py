@@ -8,9 +8,9 @@ from __future__ import annotations
 import difflib
 import itertools
 import math
-from collections.abc import Generator, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from dataclasses import replace
-from typing import Any, Literal, Protocol
+from typing import Any, Literal, Protocol, runtime_checkable
 
 import cv2
 import numpy as np
@@ -41,8 +41,6 @@ WorkSize = Literal["auto", "input"]
 UNEDITED = "unedited"
 """A further input of any model of label maps: the map that was edited, which tells the frame of the footage."""
 
-MAX_LOOK_AHEAD_FRAMES = 30
-"""Of a model that is no renderer. Each frame that waits takes memory."""
 _SIZE_TOLERANCE = 1.25
 """Inputs whose height differs from that of the training by up to this factor are translated at their own size."""
 
@@ -69,6 +67,22 @@ class Backend(Protocol):
 
     def describe(self) -> str:
         """Name, device and precision, for reports."""
+        ...
+
+
+@runtime_checkable
+class StreamingBackend(Protocol):
+    """A backend that can also read ahead, and work on several frames at once."""
+
+    def stream(
+        self,
+        conditions: Iterator[Arrays],
+        look_ahead: int,
+        fps: float,
+        seed: int,
+        finish: Callable[[np.ndarray, Mapping[str, Any]], np.ndarray],
+    ) -> Iterator[np.ndarray]:
+        """Compute a whole video. `finish` gets each frame as `Backend.step` returns it, and what there is to report of it."""
         ...
 
 
@@ -230,14 +244,9 @@ class Session:
         """Draw all remaining frames of a video. If the model can, it reads ahead, and works on several frames at once.
 
         Args:
-            look_ahead_seconds: None takes the model's own.
+            look_ahead_seconds: None for a model that cannot.
         """
-        backend: Any = self._backend
-        steps = None
-        if hasattr(backend, "stream"):
-            seconds = backend.translator.look_ahead_seconds or 0 if look_ahead_seconds is None else look_ahead_seconds
-            steps = backend.translator.steps(min(int(seconds * fps), MAX_LOOK_AHEAD_FRAMES), fps)
-        if steps is None:
+        if look_ahead_seconds is None or not isinstance(self._backend, StreamingBackend):
             yield from map(self.draw, conditions)
         else:
             numbers = itertools.count(self._num_frames)
@@ -246,7 +255,8 @@ class Session:
                 report_misses(self._strokes, next(numbers), report)
                 return self._picture(frame)
 
-            yield from backend.stream(steps, map(self._condition, conditions), self._seed, finished)
+            look_ahead = int(round(look_ahead_seconds * fps, 6))  # a whole number of frames must not be rounded down
+            yield from self._backend.stream(map(self._condition, conditions), look_ahead, fps, self._seed, finished)
         report_unused(self._strokes, self._num_frames)
 
     def _picture(self, frame: np.ndarray) -> np.ndarray:

@@ -103,7 +103,7 @@ def generate(
 
         def conditions() -> Iterator[Arrays]:
             for frame, arrays in ahead:
-                waiting.append((frame, _slim(arrays)))
+                waiting.append((frame, _slim(arrays) if look_ahead_seconds else arrays))
                 yield arrays
 
         with closing(session.draw_all(conditions(), look_ahead_seconds, float(inputs.main.frame_rate))) as images:

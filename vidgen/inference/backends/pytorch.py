@@ -44,9 +44,19 @@ class TorchBackend:
         return output.frames[0, 0].float().cpu().numpy(), state
 
     def stream(
-        self, steps: Steps, conditions: Iterator[Mapping[str, np.ndarray]], seed: int, finish: Callable[[np.ndarray, Any], Result]
+        self,
+        conditions: Iterator[Mapping[str, np.ndarray]],
+        look_ahead: int,
+        fps: float,
+        seed: int,
+        finish: Callable[[np.ndarray, Any], Result],
     ) -> Generator[Result, None, None]:
-        """Compute a whole video in the translator's `steps`. `finish` gets each frame as `step` returns it, and its report."""
+        """Run the translator's `steps`; see `vidgen.inference.session.StreamingBackend`."""
+        steps = self.translator.steps(look_ahead, fps)
+        assert steps is not None
+        if self._is_compiled:
+            log.warning("this model is not compiled when it reads a file, since it then uses its own kernels")
+            self._translate, self._is_compiled = self.translator.translate, False
 
         def finished(drawn: Any) -> Result:
             frame, report = self._finished(steps, drawn)

@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
+import logging
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from fractions import Fraction
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal
 
-from vidgen import durable
+from vidgen import durable, progress
 from vidgen.tasks import ClipTask, Cut, ImageRate, Open, Share, Threads, Unused, VideoQuality, unused_rate
 
 if TYPE_CHECKING:
+    from vidgen.deflickering.clips import Measured
+    from vidgen.deflickering.drift import Drift
     from vidgen.evaluation.report import Finding
     from vidgen.media.frames import FrameSource
+
+log = logging.getLogger(__name__)
 
 
 class Deflicker(Cut, ClipTask):
@@ -27,6 +32,8 @@ class Deflicker(Cut, ClipTask):
     open_: Open = False
     strength: Share = 1.0
     """How much of the flicker to remove."""
+    color_drift: Literal["auto", "remove", "keep"] = "auto"
+    """Slow changes of color, as after colorizing. auto removes them if the colors also flicker, and change back in the end."""
     quality: VideoQuality = "good"
     fps: ImageRate = None
     threads: Threads = None
@@ -70,17 +77,52 @@ class Deflicker(Cut, ClipTask):
         source = open_source(self.clip, start=self.start, end=self.end, frame_rate=folder_rate(self.fps))
         before, findings = inspect_video(source)
         boiling = {frame for finding in findings if finding.kind == "boiling" for frame in _frames_of(finding, source)}
-        exposure = deflicker(source, self.output, strength=self.strength, boiling=boiling, quality=self.quality, claim=claim)
-        after, left = inspect_video(open_source(self.output, frame_rate=source.frame_rate))
+        options: dict[str, Any] = {"strength": self.strength, "quality": self.quality, "claim": claim}
+        measured = deflicker(source, self.output, boiling=boiling, holds_colors=self._holds_colors(findings), **options)
+        exposure, result = measured.exposure, open_source(self.output, frame_rate=source.frame_rate)
+        after, left = inspect_video(result)
+        self._explain(measured, source.name)
+        drift = ["slow change of color"] if _still_drifts(measured, result) else []
         return {
             "output": self.output,
             "frames": len(exposure.scenes),
             "size": list(source.size),
             "scenes": exposure.scenes[-1] + 1,
             "steadiness": {"before": _rounded(before.value), "after": _rounded(after.value)},
-            "left": list(dict.fromkeys(finding.title for finding in left)),
+            "left": [*dict.fromkeys(finding.title for finding in left), *drift],
             "seconds": round(time.monotonic() - started, 1),
         }
+
+    def _holds_colors(self, findings: Sequence[Finding]) -> Literal["never", "if_they_return", "always"]:
+        if self.color_drift == "remove":
+            return "always"
+        flickers = any(finding.kind == "color_flicker" for finding in findings)
+        return "if_they_return" if self.color_drift == "auto" and flickers else "never"
+
+    def _explain(self, measured: Measured, name: str) -> None:
+        """Say what `auto` has decided, and how to overrule it."""
+        if self.color_drift != "auto":
+            return
+        if measured.removed:
+            log.info("%s: removed a slow change of color %s; `color_drift` keep leaves it", name, _where(measured.removed))
+        if measured.kept:
+            advice = "if that is not the light, add `color_drift` remove"
+            log.warning("%s: colors change slowly %s; %s", name, _where(measured.kept), advice)
+
+
+def _where(drifts: Sequence[Drift]) -> str:
+    first, others = drifts[0].frames, len(drifts) - 1
+    return f"in frames {first[0]} to {first[-1]}" + f", and in {others} more of its scenes" * bool(others)
+
+
+def _still_drifts(measured: Measured, result: FrameSource) -> bool:
+    """Tell whether a slow change of color was kept, or could not be removed."""
+    from vidgen.deflickering.drift import find_drifts
+
+    if measured.kept or not measured.removed:
+        return bool(measured.kept)
+    frames = progress.follow(result.native(), f"following the colors of {result.name}", result.num_frames)
+    return bool(find_drifts((frame.pixels for frame in frames), measured.exposure.scenes))
 
 
 def _frames_of(finding: Finding, source: FrameSource) -> range:

@@ -90,14 +90,15 @@ def steadied(frames: Iterable[Frame], exposure: Exposure, strength: float = 1.0,
         for frame, tone in zip(frames, exposure.tones, strict=False):
             waiting.append(frame)
             colors = np.ascontiguousarray(frame.pixels[..., :3])
-            yield colors, _toned(colors, tone, strength)
+            yield colors, toned(colors, tone, strength)
 
     for _, colors in keep_overlays(_averaged(keep_overlays(exposed()), exposure, strength, boiling)):
         frame = waiting.popleft()
         yield replace(frame, pixels=np.dstack([colors, frame.pixels[..., 3:]]))
 
 
-def _toned(colors: np.ndarray, tone: Tone, strength: float) -> np.ndarray:
+def toned(colors: np.ndarray, tone: Tone, strength: float = 1.0) -> np.ndarray:
+    """Correct the brightness and color of a whole frame, [H,W,3]."""
     gain, offset = tone
     return cv2.transform(colors, np.column_stack([np.diag(1 + strength * (gain - 1)), strength * offset]))
 

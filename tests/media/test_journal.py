@@ -7,6 +7,7 @@ from fractions import Fraction
 import numpy as np
 import pytest
 
+from vidgen.media.color import Color
 from vidgen.media.frames import open_sink, open_source
 from vidgen.media.journal import read_journal, write_journal
 
@@ -38,3 +39,16 @@ def test_a_replayed_output_has_the_same_frames_and_times(tmp_path, name):
     assert np.array_equal([frame.pixels for frame in whole], [frame.pixels for frame in resumed])
     assert [frame.pixels.mean() for frame in resumed] == pytest.approx(range(0, 195, 15), abs=3)
     assert [frame.pts * resumed.time_base * 25 for frame in resumed] == (TIMES if resumed.has_clock else list(range(13)))
+
+
+@pytest.mark.parametrize("name", ["a.mov", "a.mkv", "frames", "%d.exr"])
+def test_frames_with_depth_and_alpha_are_replayed_too(tmp_path, name):
+    options = {"time_base": Fraction(1, 25), "frame_rate": Fraction(25), "color": Color(bits=10), "has_alpha": True}
+    pixels = np.full((*SIZE, 4), 100.5, np.float32)
+    with open_sink(tmp_path / "whole" / name, **options) as sink, write_journal(tmp_path / "0") as journal, sink.recording(journal):
+        sink.write(pixels, 0)
+    with open_sink(tmp_path / "resumed" / name, **options) as sink:
+        sink.replay(read_journal(tmp_path / "0"), SIZE)
+        sink.write(pixels, 1)
+    resumed = np.array([frame.pixels for frame in open_source(tmp_path / "resumed" / name).native()])
+    assert resumed == pytest.approx(np.stack([pixels] * 2), abs=0.4)

@@ -18,6 +18,7 @@ from vidgen.data.sequences import Sequence
 from vidgen.data.settings import Size
 from vidgen.imaging.conditions import is_same_shape, resize_image, resize_labels
 from vidgen.imaging.cuts import find_cuts
+from vidgen.imaging.pixels import to_eight_bits
 from vidgen.media.frames import Frame, FrameSource
 from vidgen.media.labels import LabelTable
 from vidgen.media.sources import ArraySource
@@ -104,7 +105,7 @@ def _scenes(sequence: Sequence, first: int, stop: int, size: Size) -> list[Seque
     for by_role in steps:
         for name, frame in by_role.items():
             kept.setdefault(name, []).append(_reduced(frame, size, is_map=name in ("labels", "instances")))
-    cuts = find_cuts([frame.pixels for frame in kept["target"]])
+    cuts = find_cuts(to_eight_bits(frame.pixels) for frame in kept["target"])
     bounds = [0, *cuts, stop - first]
     return [_kept(sequence, kept, start, end) for start, end in itertools.pairwise(bounds)]
 

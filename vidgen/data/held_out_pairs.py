@@ -9,6 +9,7 @@ import numpy as np
 
 from vidgen.data.sequences import Sequence as Clip
 from vidgen.imaging.motion import reduced
+from vidgen.imaging.pixels import as_levels
 from vidgen.media.sampling import spread_over
 
 _MOST_CLIPS = 4
@@ -66,5 +67,5 @@ def _typical_start(clip: Clip, length: int) -> int:
 def _levels(clip: Clip, index: int) -> np.ndarray:
     """Return the brightness and the contrast of a target, and its difference from the input, in levels of 255."""
     pair = clip.at_input_size().read(index)
-    target, given = (reduced(frame.pixels, _SAMPLED_ROWS).astype(np.float32) for frame in pair.values())
+    target, given = (as_levels(reduced(frame.pixels, _SAMPLED_ROWS)).astype(np.float32) for frame in pair.values())
     return np.array([target.mean(), target.std(), np.abs(target - given).mean()]) + _LEAST_LEVELS

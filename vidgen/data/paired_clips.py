@@ -12,6 +12,7 @@ import torch
 from torch import Tensor
 
 from vidgen.data.clips import Clips, Cut
+from vidgen.data.deep_pairs import are_deep, in_working_space
 from vidgen.data.excerpts import excerpts
 from vidgen.data.held_out_pairs import hold_out
 from vidgen.data.paired_detail import with_exposure_of
@@ -21,6 +22,7 @@ from vidgen.errors import ConfigError
 from vidgen.imaging import motion, pixels
 from vidgen.imaging.conditions import resize_image
 from vidgen.media.sampling import spread_over
+from vidgen.media.working import WorkingSpace
 from vidgen.types import Batch, Condition
 
 log = logging.getLogger(__name__)
@@ -36,19 +38,26 @@ class PairedClips(Clips):
 
     Attributes:
         held_out: pairs that training never sees; none if there are too few.
+        working_space: that of the batches, which the model's card must state.
     """
 
     def __init__(self, settings: DataSettings, sequences: list[Sequence], *, seed: int, size_multiple: int) -> None:
         paired = settings.paired_video
         assert paired is not None
-        if settings.max_kept_frames is not None:
-            sequences = _in_memory(sequences, settings.max_kept_frames)
+        self.working_space, max_frames = WorkingSpace(), settings.max_kept_frames
+        if paired.reads_depth and are_deep(sequences):
+            max_frames = max_frames and max(1, max_frames // 2)
+        if paired.reads_depth:
+            sequences, self.working_space = in_working_space(sequences)
+        if max_frames is not None:
+            sequences = _in_memory(sequences, max_frames)
         sequences, self.held_out = hold_out(sequences, paired.num_held_out, is_typical=paired.holds_out_typical)
         self._paired = paired
         super().__init__(settings, sequences, None, seed=seed, size_multiple=size_multiple, flow=None)
 
     def for_validation(self, settings: DataSettings, sequences: list[Sequence]) -> Clips:
-        as_they_are = settings.model_copy(update={"paired_video": PairedVideoSettings(num_held_out=0), "max_kept_frames": None})
+        paired = PairedVideoSettings(num_held_out=0, reads_depth=self._paired.reads_depth)
+        as_they_are = settings.model_copy(update={"paired_video": paired, "max_kept_frames": None})
         return PairedClips(as_they_are, sequences, seed=0, size_multiple=self._multiple)
 
     def _clip(self, cut: Cut, primer_frames: int, *, with_flow: bool = True) -> Batch:
@@ -66,7 +75,7 @@ class PairedClips(Clips):
         return Batch(Condition(frames=given), target, torch.stack(flows)[None], primer_frames=primer_frames)
 
     def _loaded(self, sequence: int, frame: int, size: Size) -> dict[str, np.ndarray]:
-        """Return the "input" and the "target", uint8 [H,W,3]. Frames that are in memory already are not copied.
+        """Return the "input" and the "target", uint8 or uint16 [H,W,3]. Frames that are in memory already are not copied.
 
         Args:
             size: of the input.
@@ -88,7 +97,7 @@ class PairedClips(Clips):
 
         def make() -> dict[str, np.ndarray]:
             frames = (self._loaded(cut.sequence, number, cut.load_size)["input"] for number in numbers)
-            return {"flow": motion.fine_flow(*(_for_flow(frame, large.load_size) for frame in frames))}
+            return {"flow": motion.fine_flow(*(_for_flow(pixels.to_eight_bits(frame), large.load_size) for frame in frames))}
 
         whole = self._cache.get(("flow", cut.sequence, numbers, cut.load_size), make)["flow"]
         flow = torch.from_numpy(_enlarged_crop(whole, large)).permute(2, 0, 1)
@@ -135,9 +144,9 @@ def _varied(given: Tensor, target: Tensor, random: np.random.Generator) -> tuple
 
 
 def _cropped(image: np.ndarray, cut: Cut) -> Tensor:
-    """Crop and mirror uint8 [H,W,3] to [3,h,w] in -1..1."""
+    """Crop and mirror uint8 or uint16 [H,W,3] to [3,h,w] in -1..1."""
     part = image[cut.top : cut.top + cut.crop_size[0], cut.left : cut.left + cut.crop_size[1]]
-    return pixels.to_tensor(part[:, ::-1] if cut.mirrored else part)
+    return pixels.to_tensor(pixels.as_levels(part[:, ::-1] if cut.mirrored else part))
 
 
 def _enlarged_crop(flow: np.ndarray, cut: Cut) -> np.ndarray:

@@ -13,6 +13,7 @@ import numpy as np
 
 from vidgen.data.settings import Size
 from vidgen.imaging.conditions import resize_image
+from vidgen.imaging.pixels import as_levels, to_sixteen_bits
 
 _LEAST_PIXEL_RATIO = 2
 """Frames with fewer times the pixels of the reduced size gain too little."""
@@ -62,9 +63,11 @@ def differ_in_exposure(pairs: Iterable[tuple[np.ndarray, np.ndarray]]) -> bool:
 
 
 def with_exposure_of(given: np.ndarray, target: np.ndarray) -> np.ndarray:
-    """Return a target [H,W,3] in 0..255 with the coarse colors of its input."""
-    coarse = cv2.resize(_coarse(_change(given, target)), target.shape[1::-1], interpolation=cv2.INTER_CUBIC)
-    return (target - coarse).round().clip(0, 255).astype(target.dtype)
+    """Return a target [H,W,3] with the coarse colors of its input. Each is uint8 or uint16."""
+    levels = as_levels(target)
+    coarse = cv2.resize(_coarse(_change(as_levels(given), levels)), target.shape[1::-1], interpolation=cv2.INTER_CUBIC)
+    matched = (levels - coarse).clip(0, 255)
+    return to_sixteen_bits(matched) if target.dtype == np.uint16 else matched.round().astype(target.dtype)
 
 
 def _change(given: np.ndarray, target: np.ndarray) -> np.ndarray:

@@ -319,7 +319,7 @@ class SourceSettings(Settings):
 class PairedVideoSettings(Settings):
     """Data whose one input is an image that is aligned with its target, as for restoring or restyling footage."""
 
-    earlier_defaults: ClassVar[Mapping[str, Any]] = {"holds_out_typical": False}
+    earlier_defaults: ClassVar[Mapping[str, Any]] = {"holds_out_typical": False, "reads_depth": False}
 
     num_held_out: Annotated[int, Field(ge=0)] = 8
     """Keep one pair in ten out of the training, but at most this many. The finished model is judged on them."""
@@ -327,6 +327,9 @@ class PairedVideoSettings(Settings):
     """Hold out another part of a clip if its first frames are not typical, as in a fade-in."""
     is_checked: bool = True
     """Check that the pairs differ and are aligned, and compare the finished model's results with the targets."""
+    reads_depth: bool = True
+    """Learn from all bits of the footage and from the highlights of OpenEXR, and write results in the color space that the targets
+    were converted to. A pair of more than 8 bits counts twice toward `max_kept_frames`."""
     varies_crops: bool = False
     """Also turn crops of single frames, and swap their color channels, so that a few scenes are not learned by heart. It suits
     changes that depend neither on direction nor on color, such as upscaling and denoising."""

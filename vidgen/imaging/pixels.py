@@ -14,6 +14,8 @@ if TYPE_CHECKING:
     from torch import Tensor
 
 _HALF_RANGE = 127.5
+_STEPS_PER_LEVEL = 257
+"""Of 16 bits, in one level of 8."""
 
 
 @overload
@@ -47,6 +49,21 @@ def quantize(values: np.ndarray | Tensor) -> np.ndarray | Tensor:
     import torch
 
     return ((values.detach().float() + 1) * _HALF_RANGE).round().clamp(0, 255).to(torch.uint8)
+
+
+def to_sixteen_bits(levels: np.ndarray) -> np.ndarray:
+    """Round levels in 0..255 to uint16."""
+    return np.rint(levels * np.float32(_STEPS_PER_LEVEL)).astype(np.uint16)
+
+
+def as_levels(pixels: np.ndarray) -> np.ndarray:
+    """Bring uint16 to float32 in 0..255. uint8 stays as it is."""
+    return pixels / np.float32(_STEPS_PER_LEVEL) if pixels.dtype == np.uint16 else pixels
+
+
+def to_eight_bits(pixels: np.ndarray) -> np.ndarray:
+    """Round uint16 to uint8, which stays as it is."""
+    return np.rint(as_levels(pixels)).astype(np.uint8) if pixels.dtype == np.uint16 else pixels
 
 
 def to_tensor(pixels: np.ndarray) -> Tensor:

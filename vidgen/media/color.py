@@ -92,6 +92,12 @@ class Color:
         """Whether 8-bit sRGB holds all of it."""
         return self.is_srgb and self.bits == 8
 
+    @property
+    def is_writable(self) -> bool:
+        """Whether an encoder can be given these values."""
+        has_codes = self.primaries in range(256) and self.transfer in range(256) and self.matrix in (RGB, *_LUMA_SHARES)
+        return has_codes and self.bits in (8, 9, 10, 12, 14, 16, 32)
+
     def looks_like(self, other: Color) -> bool:
         """Tell whether equal values mean the same in both, whatever their depth."""
         if self.is_srgb and other.is_srgb:

@@ -21,7 +21,7 @@ from vidgen.media import exr, images, paths, sinks, tracks
 from vidgen.media.color import RGB, SRGB, Color, NativeImage
 from vidgen.media.sinks import ALPHA_HINT, ANIMATION_SUFFIXES, WITHOUT_ALPHA, FrameSink
 from vidgen.media.sources import Frame, FrameSource
-from vidgen.media.working import WorkingSpace, loses_excess, resized, with_excess
+from vidgen.media.working import WHITE, WorkingSpace, loses_excess, resized, with_excess
 from vidgen.system.threads import BackgroundWriter
 
 log = logging.getLogger(__name__)
@@ -154,7 +154,7 @@ class Result:
         original = self._original(pts)
         opaque = replace(original, pixels=original.pixels[..., :3] if self.plan.has_alpha else original.on_white())
         pixels = with_excess(picture, opaque, space.highest_input)
-        self._check_excess(opaque, pixels)
+        self._check_excess(opaque, pixels, space.highest_input)
         return self._stored(self._with_alpha(NativeImage(pixels, self._own), original))
 
     def of_edited(self, picture: np.ndarray, shown: Frame) -> np.ndarray:
@@ -211,9 +211,9 @@ class Result:
         if color.is_float and samples.min() < -_MARGIN_LEVELS:
             self._warn(f"negative values are clipped; {_EXR_HINT}")
 
-    def _check_excess(self, original: NativeImage, result: np.ndarray) -> None:
+    def _check_excess(self, original: NativeImage, result: np.ndarray, highest: float = WHITE) -> None:
         warning = "where the picture changes, highlights above white and colors outside sRGB are clipped"
-        if not self._own.is_plain and warning not in self._warned and loses_excess(original, result):
+        if not self._own.is_plain and warning not in self._warned and loses_excess(original, result, highest):
             self._warn(warning)
 
     def _warn_of_alpha(self) -> None:

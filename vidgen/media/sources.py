@@ -131,6 +131,15 @@ class FrameSource(ABC):
         """The same frames as native pixels of `color`, with their depth and transparency; see `vidgen.media.color`."""
         return self
 
+    @property
+    def base(self) -> FrameSource:
+        """The frames before any crop or other change of their pixels."""
+        return self
+
+    def with_base(self, base: FrameSource) -> FrameSource:
+        """Apply the same changes to other frames of the same size."""
+        return base
+
     def has_variable_rate(self) -> bool:
         """Whether some frames are displayed clearly longer than others."""
         return False
@@ -150,6 +159,8 @@ class _FileSource(FrameSource):
 class ImageSource(_FileSource):
     """Image files as the frames of a clip, in the given order."""
 
+    _color: Color | None = None
+
     def __init__(self, name: str, files: Sequence[Path], kind: FrameKind, cut: paths.Cut, frame_rate: Fraction) -> None:
         if (gap := paths.numbering_gap(files)) and (kind == "labels" or not _are_stills(files)):
             log.warning("%s: the file numbering has a gap: %s", name, gap)
@@ -163,7 +174,9 @@ class ImageSource(_FileSource):
 
     @property
     def color(self) -> Color:
-        return images.read_native(self.files[0]).color
+        if self._color is None:
+            self._color = images.read_native(self.files[0]).color
+        return self._color
 
     def __iter__(self) -> Iterator[Frame]:
         for index in range(len(self.files)):
@@ -318,6 +331,15 @@ class MappedSource(FrameSource):
     @abstractmethod
     def change(self, pixels: np.ndarray) -> np.ndarray:
         """The new pixels of a frame."""
+
+    @property
+    def base(self) -> FrameSource:
+        return self._whole.base
+
+    def with_base(self, base: FrameSource) -> FrameSource:
+        other = copy.copy(self)
+        other._whole = self._whole.with_base(base)
+        return other
 
     def __iter__(self) -> Iterator[Frame]:
         return map(self._changed, self._whole)

@@ -14,6 +14,7 @@ from typing import Any
 
 import cv2
 import numpy as np
+import pydantic
 
 from vidgen.media.color import Color, NativeImage, to_uint8
 from vidgen.media.sources import FrameSource, MappedSource
@@ -82,9 +83,10 @@ class WorkingSpace:
         Raises:
             ValueError: a value is unknown or has another type.
         """
-        import pydantic
-
-        return pydantic.TypeAdapter(WorkingSpace).validate_python(values)
+        space = pydantic.TypeAdapter(WorkingSpace).validate_python(values)
+        if space.result_color is not None and not space.result_color.is_writable:
+            raise ValueError(f"no video has the color {space.result_color}")
+        return space
 
 
 def to_levels(pixels: np.ndarray, *, is_log: bool) -> np.ndarray:
@@ -151,11 +153,11 @@ def with_excess(result: np.ndarray, original: NativeImage, highest: float) -> np
     return native + share[..., None] * excess
 
 
-def loses_excess(original: NativeImage, result: np.ndarray) -> bool:
-    """Tell whether native pixels lack much of what lay outside sRGB in the image that they were made from."""
+def loses_excess(original: NativeImage, result: np.ndarray, highest: float = WHITE) -> bool:
+    """Tell whether native pixels lack much of the excess of the image that they were made from."""
     size = (original.pixels.shape[0], original.pixels.shape[1])
     had, has = (
-        _largest(np.abs(_split(NativeImage(np.ascontiguousarray(pixels[::2, ::2, :3]), original.color), WHITE)[1]))
+        _largest(np.abs(_split(NativeImage(np.ascontiguousarray(pixels[::2, ::2, :3]), original.color), highest)[1]))
         for pixels in (original.pixels, resized(result, size))
     )
     return bool(np.mean((had > _NOTABLE_EXCESS) & (has < had / 2)) > _NOTABLE_SHARE)

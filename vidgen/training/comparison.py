@@ -74,10 +74,11 @@ def _translated(trainer: Trainer, clip: Clip, num_frames: int) -> Iterator[_Row]
     translator, runtime, carry = trainer.translator.eval(), trainer.runtime, None
     for pair in clip.frames(0, num_frames):
         target, given = (frame.pixels for frame in pair.values())
-        padded = pad_to_multiple(pixels.normalize(given.transpose(2, 0, 1)), translator.size_multiple)
+        padded = pad_to_multiple(pixels.normalize(pixels.as_levels(given).transpose(2, 0, 1)), translator.size_multiple)
         condition = Condition(frames=runtime.place(torch.from_numpy(padded)[None, None]))
         with torch.no_grad(), trainer.averaged(), runtime.autocast():
             output, carry = translator.translate(condition, carry)
+        target, given = pixels.to_eight_bits(target), pixels.to_eight_bits(given)
         height, width = target.shape[:2]
         if given.shape != target.shape:
             given = cv2.resize(given, (width, height), interpolation=cv2.INTER_LANCZOS4)

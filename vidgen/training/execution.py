@@ -84,6 +84,8 @@ def execute(planned: Plan, prepared: Prepared, folder: Folder, control: Control)
         settings, clips = prepared.settings, prepared.clips
         trainer = Trainer(prepared.translator, prepared.stages, prepared.loop_settings, prepared.networks, prepared.runtime)
         card = run.model_card(settings, prepared.table, clips.size, prepared.loaded.sha256)
+        if isinstance(clips, PairedClips):
+            card = replace(card, working_space=clips.working_space)
         driver = Driver(folder, settings, trainer, card, pace, limit, clips)
         with folder.locked() if parallel.rank() == 0 else nullcontext():
             # A run that is overwritten stays until the new one is ready to start: `init` may turn out to be unusable.

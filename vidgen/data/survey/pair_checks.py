@@ -10,11 +10,13 @@ from collections.abc import Iterator, Sequence
 import numpy as np
 
 from vidgen import progress
+from vidgen.data.deep_pairs import in_working_space
 from vidgen.data.sequences import Sequence as Clip
 from vidgen.data.survey.alignment import LEAST_MOVE_PIXELS, STRONG_FIT, WINDOW_FRAMES, Misalignment, find_misalignment, input_of
 from vidgen.data.survey.scenes import LEAST_FIT, signature
 from vidgen.errors import InputError
 from vidgen.imaging.motion import reduced
+from vidgen.imaging.pixels import as_levels
 from vidgen.imaging.registration import Displacement
 from vidgen.media import paths
 from vidgen.media.sampling import spread_over
@@ -76,8 +78,10 @@ def _fit(given: np.ndarray, target: np.ndarray) -> float:
 
 
 def _is_unchanged(clip: Clip) -> bool:
-    pairs = (pair.values() for pair in clip.frames())
-    return all(np.array_equal(first.pixels, second.pixels) for first, second in pairs)
+    """Compare all bits, since a change may lie above white, or between the levels of 8 bits."""
+    (deep,), _ = in_working_space([clip])
+    pairs = (pair.values() for pair in deep.frames())
+    return all(np.array_equal(as_levels(first.pixels), as_levels(second.pixels)) for first, second in pairs)
 
 
 def _only_loses_color(given: np.ndarray, target: np.ndarray) -> bool:

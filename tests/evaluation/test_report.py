@@ -204,3 +204,10 @@ def test_a_value_that_rests_on_nothing_is_missing_with_its_reason():
     assert Score.of(0.5, 0, skipped=3, reason="no pair could be followed") == Score(None, 0, 3, "no pair could be followed")
     assert Score.of(0.5, 1) == Score(0.5, 1)
     assert Score.of(float("inf"), 4).value is None
+
+
+def test_a_finding_prints_as_one_line():
+    times = {"start": 0.5, "end": 1.25, "worst": 1.0, "worst_frame": 24, "num_frames": 18}
+    place = {"box": [0, 0, 8, 8], "area": 1.0, "heat": ["99", "99"]}
+    finding = report.Finding(kind="boiling", severity="severe", amount=6.0, unit="levels", **times, **place)
+    assert str([finding]) == "[<Finding boiling texture: severe, from 0.50 to 1.25 s, worst in frame 24>]"

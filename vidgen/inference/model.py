@@ -320,7 +320,9 @@ class Model:
             )
         refuse_options(self.path, **specific)
         if paints and not self.takes_paints:
-            raise ConfigError(f"`paint`: is for street-hd on torch, but {self.path} is another kind of model")
+            raise ConfigError(
+                "`paint`: is only for the model street-hd on torch", hint=f"use street-hd in place of {self.path.stem}"
+            )
         return Session(
             self,
             self.backend,

@@ -218,6 +218,8 @@ FAST = [panning(48, seed=seed)[::6] for seed in range(2)]
         ({"before/{}.png": COLOR, "after/{}.png": OTHER}, "do not show the same scene"),
         ({"before.mkv": COLOR, "after.mkv": OTHER, "park.mkv": THIRD}, "do not show the same scene"),
         ({"walk_gray.mkv": COLOR, "walk_color.mkv": OTHER[:7], "park.mkv": THIRD}, None),
+        ({"input.mkv": COLOR, "output.mkv": OTHER}, "do not show the same scene"),
+        ({"walk.mkv": COLOR, "walk_final.mkv": graded(COLOR), "park.mkv": THIRD}, None),
         ({"input.mkv": GRAY, "output.mkv": COLOR[:7]}, "the frame counts must match"),
         ({"day.mkv": COLOR, "night.mkv": graded(COLOR)}, "vidgen train data/day.mkv --target data/night.mkv"),
     ],
@@ -234,9 +236,29 @@ def test_drawings_need_no_edges_in_common():
     assert sides(surveyed({"keypoints/{}.png": poses(), "person/{}.png": COLOR})) == ("keypoints", "person")
 
 
-def test_a_clip_beside_a_pair_is_named():
-    found = surveyed({"before.mkv": GRAY, "after.mkv": COLOR, "park.mkv": OTHER})
-    assert found.doubts == ("data/park.mkv: not read in training, since data/before.mkv and data/after.mkv are a pair",)
+@pytest.mark.mostly_long
+@pytest.mark.parametrize("names", [("source", "target"), ("input", "output"), ("input", "gt"), ("train/input", "train/target")])
+def test_folders_that_name_both_roles_need_no_edges_in_common(names):
+    found = surveyed({f"{names[0]}/{{}}.png": OTHER, f"{names[1]}/{{}}.png": COLOR})
+    assert sides(found) == names
+    assert check_pairs(found.sequences)
+    assert ClipDataset(ROOT, flow=None)[0].keys() == {"frames", "target"}
+
+
+@pytest.mark.parametrize("clip", ["walk.mkv", "{}.png"])
+@pytest.mark.parametrize("are_empty", [True, False])
+def test_folders_that_only_sound_like_a_pair_do_not_hide_a_clip(clip, are_empty):
+    write_layout(ROOT, {clip: COLOR} | ({} if are_empty else {"plates/{}.png": OTHER, "final/{}.png": THIRD}))
+    for name in ("plates", "final"):
+        (ROOT / name).mkdir(exist_ok=True)
+    (found,) = survey(ROOT).sequences
+    assert np.array_equal(found.read(0)["target"].pixels, COLOR[0])
+
+
+@pytest.mark.parametrize(("source", "target"), [("before.mkv", "after.mkv"), ("gray.mkv", "color.mkv")])
+def test_a_clip_beside_a_pair_is_named(source, target):
+    found = surveyed({source: GRAY, target: COLOR, "park.mkv": OTHER})
+    assert found.doubts == (f"data/park.mkv: not read in training, since data/{source} and data/{target} are a pair",)
 
 
 def test_further_labeled_data_sets_are_named():

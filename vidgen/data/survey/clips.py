@@ -14,8 +14,7 @@ from vidgen.data.layouts import SPLITS
 from vidgen.data.settings import DataSettings
 from vidgen.data.survey.contents import NUM_COMPARED, sizes_among
 from vidgen.data.survey.layout import Layout
-from vidgen.data.survey.names import directions_among
-from vidgen.data.survey.pairs import pair_of_families, pair_of_videos
+from vidgen.data.survey.pairs import has_pair_of_folders, pair_of_families, pair_of_videos
 from vidgen.data.wildcards import is_expanded, split_at_wildcard
 from vidgen.errors import ConfigError, InputError
 from vidgen.imaging.cuts import frame_difference
@@ -65,12 +64,12 @@ def _clips_in(folder: Path) -> Layout | None:
     entries = paths.list_folder(folder)
     subfolders = [entry.name for entry in entries if entry.is_dir()]
     has_splits = any(SPLITS.get(name) == "train" or name == "LabeledApproved_full" for name in subfolders)
-    if has_splits or any(direction.is_named_twice for direction in directions_among(subfolders)):
-        return None  # files beside these are previews, or the videos that frames were taken from
+    if has_splits:
+        return None  # files beside these, or beside a pair, are previews or the videos that frames were taken from
     videos = [clip for clip in videos_in(folder) if not clip.stem.endswith(LABELS_MARK) and not is_generated(clip)]
     has_clips = bool(videos) and {"images", "labels"}.isdisjoint(subfolders)
     image_files = list(filter(images.is_still, entries))
-    if not has_clips and not image_files:
+    if not (has_clips or image_files) or has_pair_of_folders(folder, subfolders):
         return None
     pair, doubts = pair_of_families(folder)
     if pair is not None:

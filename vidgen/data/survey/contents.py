@@ -37,6 +37,14 @@ def images_in(folder: Path) -> list[Path]:
     return list(filter(images.is_still, paths.list_folder(folder))) if folder.is_dir() else []
 
 
+def holds_frames(folder: Path) -> bool:
+    """Whether a folder holds any clip, even one that cannot be read."""
+    try:
+        return bool(list_sources(folder, nested=False))
+    except InputError as error:
+        return ": holds no " not in str(error)
+
+
 def holds_label_maps(place: Path) -> bool:
     """Whether the first frames at a place are lossless, and consist of regions in a few values; drawings and masks have two."""
     try:

@@ -13,14 +13,13 @@ from vidgen.data import shards
 from vidgen.data.layouts import SPLITS, STREETS, read_split, split_of, table_of
 from vidgen.data.rendered import files as rendered
 from vidgen.data.settings import ConditionSettings, DataSettings, LabelSettings
-from vidgen.data.survey.contents import differ_in_size, images_in
+from vidgen.data.survey.contents import differ_in_size, holds_frames, images_in
 from vidgen.data.survey.layout import Layout
 from vidgen.data.survey.names import directions_among, kind_by_name
 from vidgen.data.survey.pairs import pair_of_families, pair_of_videos
 from vidgen.data.survey.roles import layout_of, table_beside
 from vidgen.errors import InputError
 from vidgen.media import images, masks_beside, paths, video
-from vidgen.media.frames import list_sources
 
 _NUM_SAMPLES = 3
 
@@ -106,7 +105,7 @@ def _of_loose_images(root: Path, folders: Sequence[Path]) -> list[Layout]:
     if _has_masks_beside(root) or (folders and all(map(_has_masks_beside, folders))):
         return [Layout(_with_masks_beside(root, "."))]
     photos = images_in(root)
-    if len(photos) > 1 and len({kind_by_name(path.name) for path in photos}) == 1 and not any(map(_holds_frames, folders)):
+    if len(photos) > 1 and len({kind_by_name(path.name) for path in photos}) == 1 and not any(map(_is_footage, folders)):
         return [Layout(DataSettings(root=root, target=".", pairs="stills" if _are_stills(root) else "sequences"))]
     return []
 
@@ -114,7 +113,7 @@ def _of_loose_images(root: Path, folders: Sequence[Path]) -> list[Layout]:
 def _of_entries(root: Path, entries: Sequence[Path], skip: str | None) -> list[Layout]:
     """Read folders and videos that each hold one role, as `images`, `train_A` or `labels/train` do."""
     pair, doubts = pair_of_videos(root, entries)
-    held = [entry.name for entry in entries if (pair and entry.name in pair[:2]) or _holds_frames(entry)]
+    held = [entry.name for entry in entries if (pair and entry.name in pair[:2]) or _is_footage(entry)]
     if not held and any(map(video.is_video, entries)):
         return [Layout(DataSettings(root=root, target="."), doubts=doubts)]
     if not held:
@@ -130,13 +129,10 @@ def _of_entries(root: Path, entries: Sequence[Path], skip: str | None) -> list[L
     return [layout_of(root, names, is_all=len(by_split) == 1) for names in by_split.values()]
 
 
-def _holds_frames(entry: Path) -> bool:
+def _is_footage(entry: Path) -> bool:
     if not entry.is_dir():
         return (video.is_video(entry) or images.is_still(entry)) and kind_by_name(entry.name) is not None
-    try:
-        return bool(list_sources(entry, nested=False))
-    except InputError as error:
-        return ": holds no " not in str(error)
+    return holds_frames(entry)
 
 
 def _rendered_split(folder: Path) -> DataSettings:

@@ -32,6 +32,8 @@ _LEANINGS = {
 }
 """Words of an input are negative, and those of a target positive. One that names the role outweighs one that describes the picture.
 Words that may be either, such as original, color and rain, are left out."""
+_ROLES_OF_INPUTS = frozenset({"input", "inputs", "source", "src"})
+_ROLES_OF_TARGETS = frozenset({"target", "targets", "output", "outputs", *GROUND_TRUTH})
 _LETTERS = re.compile(r"[^\W\d_]+")
 _LEAST_PAIRED_SHARE = 0.8
 
@@ -51,6 +53,16 @@ class Direction(NamedTuple):
     def is_named_twice(self) -> bool:
         """Whether both names state their role."""
         return len(self.words) == 2 or self.is_declared
+
+    @property
+    def names_both_roles(self) -> bool:
+        """Whether the names are those of a model's input and output, unlike `before` and `after`, which any two clips may have."""
+        return len(self.words) == 2 and self.words[0] in _ROLES_OF_INPUTS and self.words[1] in _ROLES_OF_TARGETS
+
+    @property
+    def is_version(self) -> bool:
+        """Whether one name only adds words to the other, as `walk_final` does to `walk`."""
+        return not (own_words(self.source, self.target) and own_words(self.target, self.source))
 
     @property
     def is_declared(self) -> bool:

@@ -58,8 +58,8 @@ class Candidate:
         """Decide it. If names and pictures leave no doubt, faults of the files are for training to report. Otherwise they count."""
         if self.direction.is_declared:
             return True
-        if self.is_one_scene is False:
-            return False
+        if self.is_one_scene is False:  # a mosaic, a rough render or a map may share no edges with its target
+            return self.direction.names_both_roles and not self._has_videos and not match_sequences(self.data).faults
         if self.data.upscale > 1 and not self.direction.words:  # they may be clips and their proxies
             return self.data.pairs != "sequences" and bool(self.is_one_scene)
         may_be_takes = self.data.pairs == "sequences" and (self._has_videos or not self.direction.words)
@@ -143,10 +143,17 @@ def first_pair(root: Path, directions: Sequence[Direction]) -> tuple[Layout | No
     return None, refused
 
 
+def has_pair_of_folders(root: Path, folders: Sequence[str]) -> bool:
+    """Whether two of some folders are both named as sides, and hold a pair."""
+    named = [direction for direction in directions_among(folders) if direction.is_named_twice]
+    filled = [direction for direction in named if all(contents.holds_frames(root / name) for name in direction[:2])]
+    return first_pair(root, filled)[0] is not None
+
+
 def pair_of_videos(root: Path, entries: Sequence[Path]) -> tuple[Direction | None, tuple[str, ...]]:
     """Find a video among the entries that is named as the partner of another video or of a folder, and return any doubts.
 
-    Videos such as take_a and take_b are two clips, unlike train_A and train_B.
+    Videos such as take_a and take_b are two clips, unlike train_A and train_B. So are walk and walk_final, among further videos.
     """
     videos = [entry.name for entry in _footage(entries) if entry.is_file()]
     folders = [entry.name for entry in entries if entry.is_dir()]
@@ -155,6 +162,7 @@ def pair_of_videos(root: Path, entries: Sequence[Path]) -> tuple[Direction | Non
         direction
         for direction in directions_among([name for name in (*named, *folders) if split_of(name) in (None, "train")])
         if sum(name in videos for name in direction[:2]) >= (1 if direction.is_named_twice else 2)
+        and not (len(videos) > 2 and direction.is_version)
     ]
     layout, refused = first_pair(root, directions)
     if layout is not None:

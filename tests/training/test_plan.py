@@ -1,6 +1,7 @@
 """A plan follows from the survey, the initial model and the options alone, and a run keeps it."""
 
 import json
+import re
 import shutil
 from pathlib import Path
 
@@ -67,6 +68,24 @@ def test_a_run_that_read_its_folder_otherwise_resumes_as_it_began(files, source,
     planned = plan(survey(root), Request(), earlier=earlier)
     assert (planned.is_new, planned.settings.data.condition.pictures, planned.settings.data.target) == (False, (source,), target)
     assert f"data/{source} into " in caplog.text
+
+
+def test_a_run_keeps_the_values_that_its_included_configuration_had():
+    def as_written_then(text: str) -> str:
+        return re.sub(r" *(follows_outlines|sequence_steps|mask_steps): .*\n", "", text)
+
+    recipe = Path("vid2vid/street_hd")
+    then = load_run_config(recipe, ["model.generator.geometry_steps=4500", "model.generator.object_steps=2000"])
+    earlier = earlier_run(then, as_written_then)
+    once = plan(load_run_config(recipe, []), Request(), earlier=earlier).settings
+    assert once.model_dump() == earlier.settings.model_dump()
+
+    shutil.rmtree("run")
+    twice = plan(load_run_config(recipe, []), Request(), earlier=earlier_run(once)).settings
+    assert twice.model_dump() == once.model_dump()
+
+    sets = ["model.generator.object_steps=10"]
+    assert plan(load_run_config(recipe, sets), Request(sets), earlier=earlier).settings.model.generator.object_steps == 10
 
 
 def test_a_given_direction_is_never_replaced_by_that_of_an_earlier_run():

@@ -174,17 +174,18 @@ def _data_root(data: DataSettings, folder: Path) -> Path:
 
 
 def as_started(settings: S, stored: Settings, sets: Sequence[str]) -> S:
-    """The settings for resuming a run: keys that are new, or have a new default, keep its values unless `sets` name them.
+    """The settings for resuming a run: keys that are new, or have a new default or recipe, keep its values unless `sets` name them.
 
-    So the command that started a run still resumes it after an included configuration has changed in these ways.
+    So the command that started a run still resumes it after an included configuration has changed.
     """
     if type(settings) is not type(stored):
         return settings
     new_keys = type(stored).model_fields.keys() - stored.model_fields_set
     new_defaults = settings.earlier_defaults.keys() - settings.model_fields_set
+    of_earlier_recipe = {name for name, value in settings.earlier_recipe.items() if getattr(stored, name) == value}
     changes = {}
     for name, value in stored:
-        if name in new_keys | new_defaults and not any(name in assignment for assignment in sets):
+        if name in new_keys | new_defaults | of_earlier_recipe and not any(name in assignment for assignment in sets):
             changes[name] = value
         elif isinstance(value, Settings):
             changes[name] = as_started(getattr(settings, name), value, sets)

@@ -13,7 +13,6 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-import cv2
 import numpy as np
 
 from vidgen import progress
@@ -22,6 +21,7 @@ from vidgen.media.frames import FrameSource
 from vidgen.media.images import write_png
 from vidgen.media.sampling import spread_over
 from vidgen.media.sources import ArraySource
+from vidgen.stylization.detail import DetailMap, fit_detail
 from vidgen.stylization.keyframes import Keys
 from vidgen.stylization.look import trained_in
 from vidgen.stylization.propagation import propagated
@@ -48,21 +48,10 @@ _MOST_TAUGHT_PIXELS = 4 * 1920 * 1080
 """Limits how many key frames' neighbors do so, by the pixels of those key frames."""
 _CROP, _SIZE_MULTIPLE = 96, 16
 
-_DETAIL_PIXELS = 1.5
-"""Detail is what a blur of this radius removes."""
-_NUM_FITTED_PIXELS = 100_000
-_RIDGE = 1e-3
-_LEAST_KEPT_DETAIL = 0.8
-"""In a correction, a linear map of the frames' detail explains at least this share of the variance of the key frames' detail."""
-
 
 def keeps_detail(source: FrameSource, keys: Keys) -> bool:
     """Tell whether all key frames are whole images that show the clip's own detail, as after colorizing or grading."""
-    if any(key.shape[2] == 4 for key in keys.values()):
-        return False
-    given, wanted = _details(source, keys)
-    unexplained = wanted - given @ _fitted_map(given, wanted).T
-    return bool(np.square(unexplained).sum() < (1 - _LEAST_KEPT_DETAIL) * np.square(wanted).sum())
+    return all(key.shape[2] == 3 for key in keys.values()) and _detail_map(source, keys).is_correction
 
 
 class CorrectedClip:
@@ -80,7 +69,7 @@ class CorrectedClip:
         if any(key.shape[2] == 4 for key in keys.values()):
             raise InputError("a correction needs whole frames, but a key frame is transparent", hint="use `method` strokes")
         self._source, self._keys, self._cuts, self._load = source, keys, cuts, load
-        self._detail_map = _fitted_map(*_details(source, keys))
+        self._detail_map = _detail_map(source, keys).matrix
 
     @contextmanager
     def learned(self, *, steps: int, time_limit_seconds: float | None, **options: Any) -> Iterator[Path]:
@@ -148,20 +137,5 @@ def _write_pair(folder: Path, name: str, given: np.ndarray, wanted: np.ndarray) 
     write_png(folder / "styled" / name, wanted)
 
 
-def _details(source: FrameSource, keys: Keys) -> tuple[np.ndarray, np.ndarray]:
-    """Return the fine detail at some pixels of the clip, and at the same pixels of its key frames; float32 [P,3] each."""
-
-    def detail(image: np.ndarray) -> np.ndarray:
-        pixels = image.astype(np.float32)
-        fine = (pixels - cv2.GaussianBlur(pixels, (0, 0), _DETAIL_PIXELS)).reshape(-1, 3)
-        return fine[:: max(1, len(fine) // _NUM_FITTED_PIXELS) | 1].copy()  # an odd step meets all columns
-
-    given = [detail(source.read(index, index + 1)[0].pixels) for index in keys]
-    return np.concatenate(given), np.concatenate([detail(key) for key in keys.values()])
-
-
-def _fitted_map(given: np.ndarray, wanted: np.ndarray) -> np.ndarray:
-    """Return the matrix, float32 [3,3], that brings colors [P,3] closest to others. A ridge keeps it moderate for gray clips."""
-    products = given.T.astype(np.float64) @ given
-    ridge = _RIDGE * (products.trace() + 1) * np.eye(3)
-    return np.linalg.solve(products + ridge, given.T.astype(np.float64) @ wanted).T.astype(np.float32)
+def _detail_map(source: FrameSource, keys: Keys) -> DetailMap:
+    return fit_detail((source.read(index, index + 1)[0].pixels, key) for index, key in keys.items())

@@ -21,6 +21,7 @@ from vidgen.labeling.painted import frame_label, image_files, stated_indices
 from vidgen.media import images, paths
 from vidgen.media.color import to_uint8
 from vidgen.media.frames import FrameSource
+from vidgen.stylization.detail import at_size_of
 
 log = logging.getLogger(__name__)
 
@@ -66,7 +67,7 @@ def read_keys(given: Sequence[str | Path], source: FrameSource, *, at: Sequence[
             log.warning("%s: this key frame's edges do not match frame %s of %s", name, frame_label(source, index), source.name)
         if index in keys:
             raise InputError(f"{name}: shows frame {frame_label(source, index)} of {source.name}, and so does another key frame")
-        keys[index] = _composited(styled[number], source.read(index, index + 1)[0].pixels)
+        keys[index] = _on_frame(styled[number], source.read(index, index + 1)[0].pixels)
     return dict(sorted(keys.items()))
 
 
@@ -88,9 +89,11 @@ def checked_cuts(source: FrameSource, keys: Collection[int]) -> list[int]:
     return cuts
 
 
-def _composited(image: np.ndarray, frame: np.ndarray) -> np.ndarray:
+def _on_frame(image: np.ndarray, frame: np.ndarray) -> np.ndarray:
+    """Bring an image to the size of its frame, and composite it if it is a layer."""
     if image.shape[2] == 3:
-        return image
+        return at_size_of(frame, image)
+    image = resize_image(image, (frame.shape[0], frame.shape[1]))
     alpha = image[..., 3:] / np.float32(255)
     return to_uint8(np.dstack([image[..., :3] - (1 - alpha) * (255 - frame), 255 * (alpha > 0)]))
 
@@ -126,7 +129,7 @@ def _placed(file: Path, fit: _Edges, scores: np.ndarray, source: FrameSource) ->
 
 
 def _read(file: Path, source: FrameSource) -> np.ndarray:
-    """An image on white at the size of the clip, with its alpha channel if it has one."""
+    """An image on white, with its alpha channel if it has one; no larger than the clip."""
     image = images.read_native(file, deep=False)
     if image.alpha is not None and not image.alpha.any():
         raise InputError(f"{paths.display(file)}: is entirely transparent")
@@ -138,7 +141,7 @@ def _read(file: Path, source: FrameSource) -> np.ndarray:
             f"{paths.display(file)}: is {width}x{height}, but {source.name} is {columns}x{rows}"
             "; a key frame may be scaled, but not cropped"
         )
-    return resize_image(pixels, source.size)
+    return resize_image(pixels, (min(height, rows), min(width, columns)))
 
 
 class _Edges:

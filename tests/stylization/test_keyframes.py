@@ -18,6 +18,7 @@ from vidgen.media.sources import ArraySource
 from vidgen.stylization import propagation
 from vidgen.stylization.correction import keeps_detail
 from vidgen.stylization.keyframes import read_keys
+from vidgen.stylization.look import averaged_over_shifts
 
 
 def pan(seed, count=7):
@@ -79,6 +80,27 @@ def test_only_key_frames_with_the_detail_of_the_clip_are_corrections():
     assert keeps_detail(source, {1: decode(encode_jpeg(tinted), "key.jpg")})
     assert not keeps_detail(source, {1: painted(frames[1])})
     assert not keeps_detail(source, {1: np.insert(gray(frames)[1], 3, 255, axis=2)})
+
+
+def test_a_correction_of_half_the_size_gets_the_detail_of_its_frame(tmp_path):
+    grain = np.random.default_rng(0).integers(-12, 13, (64, 96, 1))
+    frame = (gray(panning(1))[0] // 2 + 40 + grain).astype(np.uint8)
+    source, tinted = ArraySource([frame], name="clip"), (frame * np.array([1, 0.8, 0.5])).astype(np.uint8)
+    for name, key in (("tinted", tinted), ("painted", painted(frame))):
+        write_png(tmp_path / f"{name}.png", cv2.resize(key, (48, 32), interpolation=cv2.INTER_AREA))
+    correction, painting = (read_keys([tmp_path / f"{name}.png"], source, at=["0s"]) for name in ("tinted", "painted"))
+    assert cv2.absdiff(correction[0], tinted).mean() < 1
+    assert keeps_detail(source, correction)
+    assert not keeps_detail(source, painting)
+
+
+def test_shifts_remove_the_grid_of_a_network_and_move_nothing():
+    frame = pan(0)[0] // 2
+    grid = np.zeros_like(frame)
+    grid[::4] += 40
+    grid[:, ::4] += 40
+    assert np.array_equal(averaged_over_shifts(lambda pixels: pixels)(frame), frame)
+    assert np.array_equal(averaged_over_shifts(lambda pixels: pixels + grid)(frame)[:-3, :-3], frame[:-3, :-3] + 20)
 
 
 @pytest.fixture

@@ -20,7 +20,7 @@ from vidgen.media.results import check_keep
 from vidgen.media.working import OpaqueSource
 from vidgen.stylization import correction
 from vidgen.stylization.keyframes import Keys, checked_cuts, read_keys
-from vidgen.stylization.look import NUM_STEPS, learned_look
+from vidgen.stylization.look import NUM_STEPS, averaged_over_shifts, learned_look
 from vidgen.stylization.propagation import propagated
 from vidgen.tasks import (
     Argument,
@@ -131,7 +131,8 @@ class Keyframes(Cut, Compute, ClipTask):
         from vidgen.commands.inputs import load_model
 
         with learned_look(source, keys, steps=self.steps or NUM_STEPS, **self._training) as model:
-            yield model, propagated(source, keys, load_model(model, self).session(source.size).step, cuts)
+            draw = averaged_over_shifts(load_model(model, self).session(source.size).step)
+            yield model, propagated(source, keys, draw, cuts)
 
     @contextmanager
     def _corrected(self, source: FrameSource, keys: Keys, cuts: Sequence[int]) -> Iterator[tuple[Path, Iterator[np.ndarray]]]:

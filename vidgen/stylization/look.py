@@ -14,8 +14,10 @@ import numpy as np
 from vidgen import durable
 from vidgen.errors import Terminated
 from vidgen.imaging.conditions import resize_image
+from vidgen.media.color import to_uint8
 from vidgen.media.frames import FrameSource
 from vidgen.media.images import write_png
+from vidgen.stylization.propagation import Draw
 
 if TYPE_CHECKING:
     from vidgen.training.recipes import Recipe
@@ -23,6 +25,8 @@ if TYPE_CHECKING:
 _CONFIGURATION, NUM_STEPS = "pix2pix/keyframes", 800
 _MOST_PIXELS = 960 * 540
 """The network works on frames of at most this many pixels; strokes are carried at full size."""
+_SHIFTS = ((0, 0), (1, 3), (2, 1), (3, 2))
+"""Rows and columns; each phase of the network's strides occurs once along each axis."""
 
 
 @contextmanager
@@ -37,6 +41,22 @@ def learned_look(source: FrameSource, keys: Mapping[int, np.ndarray], *, steps: 
             for role, pixels in (("frames", source.read(index, index + 1)[0].pixels), ("styled", painting[..., :3])):
                 write_png(Path(folder, role, f"{index}.png"), resize_image(pixels, size))
         yield trained_in(folder, _CONFIGURATION, [f"train.stretch={steps / NUM_STEPS}"], crop=crop, seed=seed, **options)
+
+
+def averaged_over_shifts(draw: Draw) -> Draw:
+    """Draw each frame at several offsets. The mean has no grid of the network's strides, through which moving things flicker."""
+
+    def averaged(frame: np.ndarray) -> np.ndarray:
+        height, width = frame.shape[:2]
+        total, count = np.zeros(frame.shape, np.float32), np.zeros((height, width, 1), np.float32)
+        for down, right in _SHIFTS:
+            in_view = np.s_[: height - down, : width - right]
+            moved = np.pad(frame[in_view], ((down, 0), (right, 0), (0, 0)), "edge")
+            total[in_view] += draw(moved)[down:, right:]
+            count[in_view] += 1
+        return to_uint8(total / count)
+
+    return averaged
 
 
 def trained_in(folder: Path, configuration: str | Recipe, sets: Sequence[str], *, crop: int, seed: int, **options: Any) -> Path:

@@ -310,6 +310,7 @@ class OptimizerSettings:
         num_updates: optimizer steps taken with the same gradient.
         muon_smallest_side: if the optimizer is Muon, the fewest inputs or outputs of a kernel that it orthogonalizes; None for its
             default.
+        muon_momentum: replaces the run's momentum of Muon. A discriminator only uses Muon if this is set.
     """
 
     learning_rate_scale: float = 1.0
@@ -318,6 +319,7 @@ class OptimizerSettings:
     module_scales: tuple[float, ...] = ()
     num_updates: int = 1
     muon_smallest_side: int | None = None
+    muon_momentum: float | None = None
 
 
 @dataclass(frozen=True)
@@ -365,6 +367,7 @@ class Stage:
         mixture: share of samples from each of `data.sources`, at its first step and just after its last; the rest comes from the
             first source.
         part: the range of the stage covered by these steps, if the rest of a schedule was rescaled.
+        crop_divisor: the sides of the data's crops are divided by this.
     """
 
     name: str
@@ -382,6 +385,7 @@ class Stage:
     mixture: Mapping[str, tuple[float, float]] = field(default_factory=dict, hash=False)
     part: tuple[float, float] = (0.0, 1.0)
     zoom: tuple[float, float] | None = None
+    crop_divisor: int = 1
 
     def progress(self, num_steps: int) -> float:
         """Progress of the stage after `num_steps`, 0..1."""

@@ -19,7 +19,12 @@ from vidgen.weights.files import pack
 from vidgen.weights.model_file import for_use, read_card
 
 STORED = Path(__file__).parents[1] / "fixtures" / "stored"
-SETS = {"paired": [], "paired-reduced": ["model.generator.reduces_frames=true"]}
+SETS = {
+    "paired": [],
+    "paired-reduced": ["model.generator.reduces_frames=true"],
+    "paired-textured": ["model.generator.texture_share=0.1"],
+}
+OPTIONS = {"paired-textured": {"upscale": 2, "texture": True}}
 
 
 def drawn(stored: Path, folder: Path, inputs: np.ndarray) -> np.ndarray:
@@ -40,7 +45,7 @@ def write(name: str, folder: Path) -> None:
     """Train a tiny model. Its flow network keeps only its biases, so that the file compresses well."""
     stored, clip = STORED / name, panning(7, (32, 48))
     sets = ["model.generator.channels=[4, 4]", "train.stretch=0.01", "model.generator.steadying_share=0.2", *SETS[name]]
-    vidgen.train(write_pairs(folder / "pairs", gray(clip), clip), folder / "run", sets=sets)
+    vidgen.train(write_pairs(folder / "pairs", gray(clip), clip), folder / "run", sets=sets, **OPTIONS.get(name, {}))
     slim = for_use(*read_card(folder / "run"))
     tensors = {key: torch.zeros_like(value) if ".flow." in key and value.ndim > 1 else value for key, value in slim.tensors.items()}
     write_png(stored / "input.png", np.hstack(list(gray(clip[:3]))))

@@ -296,7 +296,8 @@ class Clips:
             min(height, (crop_height or height * divisor) // divisor),
             min(width, (crop_width or width * divisor) // divisor),
         )
-        crop = (max(multiple, crop[0] // multiple * multiple), max(multiple, crop[1] // multiple * multiple))
+        rows, columns = (max(multiple, side // stage.crop_divisor // multiple * multiple) for side in crop)
+        crop = rows, columns
         top, left = (
             augment.draw_start(side, part, generator, to_edges=self.settings.crop_to_edges)
             for side, part in zip((height, width), crop, strict=True)

@@ -60,7 +60,7 @@ def compare(trainer: Trainer, clips: Sequence[Clip], picture: Path, *, are_held_
 
     before = _psnr([(row.input, row.target) for row in rows])
     after = _psnr([(row.result, row.target) for row in rows])
-    if after - before < _LEAST_GAIN_DB:
+    if after - before < _LEAST_GAIN_DB and not trainer.translator.invents_detail:
         log.warning(
             "the results are hardly closer to the targets than the inputs are, or not at all (%+.1f dB); "
             "check that the pairs are aligned, and train longer or on more pairs",

@@ -150,8 +150,9 @@ class Trainer:
             if self._learning.get(phase.name) == learning:
                 optimizers[phase.name] = self.optimizers[phase.name]
             else:
-                kind = self.settings.optimizer if phase.name == "generator" else "adam"
-                optimizers[phase.name] = _optimizer(phase, stage.learning_rate, kind, self.settings.muon_momentum)
+                momentum = phase.optimizer.muon_momentum
+                kind = self.settings.optimizer if phase.name == "generator" or momentum else "adam"
+                optimizers[phase.name] = _optimizer(phase, stage.learning_rate, kind, momentum or self.settings.muon_momentum)
             self._learning[phase.name] = learning
         self.optimizers = optimizers
         learners = {parameter for phase in self._phases for parameter in phase.parameters()}

@@ -34,7 +34,7 @@ OF_LABELS, OF_EDGES, OF_STILLS = "vid2vid/one_clip_lean", "vid2vid/one_clip", "p
 OF_STREETS, OF_RETOUCHING = "vid2vid/street_enhancer", "sims/street"
 OF_RENDERED_DRIVES = "vid2vid/street_gan"
 OF_PAIRS, OF_TEXTURED_PAIRS = "vid2vid/paired", "vid2vid/paired_texture"
-OF_UPSCALING = "vid2vid/paired_upscale"
+OF_UPSCALING, OF_TEXTURED_UPSCALING = "vid2vid/paired_upscale", "vid2vid/paired_upscale_texture"
 _STREET_CANVASES = 96
 _STREET_STILL_EPOCHS = 2000
 """Single frames teach a look at half the cost, and the included generator knows motion already."""
@@ -63,6 +63,7 @@ _MANY_CLIPS = 4
 _MOST_KEPT, _MOST_DECODED = 1500, 4e9
 _PAIRS_BYTES, _BYTES_PER_PAIR_OF_PIXELS = 2 << 30, 6
 """Memory for the frames of paired video, which are kept at their full size."""
+_ONLY_TEXTURE = "model.generator.learns_only_texture"
 _MATCHES_EXPOSURE = "data.paired_video.matches_exposure"
 _PAIRS_CROP, _UPSCALING_CROP = (96, 16), (32, 4)
 """The side of the crops in the recipes for paired video, and the step by which it is reduced for smaller pictures."""
@@ -242,7 +243,7 @@ def recipe_for(
         return _for_filmed_drives(found, initial, rows)
     if found.is_paired:
         if found.data.upscale > 1:
-            return _for_pairs(found, OF_UPSCALING)
+            return _for_upscaling(found, texture, initial)
         configuration = OF_TEXTURED_PAIRS if texture else _for_own_generator(sets) if initial is None else own.get("pairs")
         if configuration is not None:
             return _for_pairs(found, configuration)
@@ -365,6 +366,17 @@ def _for_pairs(found: Survey, configuration: str) -> Recipe:
     size = f"{sizes[0][1]}x{sizes[0][0]}" if len(set(sizes)) == 1 else "several sizes"
     material = f"{sum(counts)} pair{'s' * (sum(counts) > 1)} of {size}{clips}; the model {_described_change(found.data)}"
     return _recipe(found, configuration, values, material, *notes)
+
+
+def _for_upscaling(found: Survey, texture: bool, initial: ModelConfig | None) -> Recipe:
+    """Choose the values for targets that are larger than their inputs. Texture is added to an initial model as it is."""
+    if initial is None or initial.result_scale() != found.data.upscale:
+        return _for_pairs(found, OF_TEXTURED_UPSCALING if texture else OF_UPSCALING)
+    if not texture:
+        return _for_pairs(found, initial.recipes().get("pairs", OF_UPSCALING))
+    recipe = _for_pairs(found, OF_TEXTURED_UPSCALING)
+    note = f"it keeps what the initial model draws, and only adds texture; {_ONLY_TEXTURE}=false trains both"
+    return replace(recipe, values={**recipe.values, _ONLY_TEXTURE: True}, notes=(*recipe.notes, note))
 
 
 def _described_change(data: DataSettings) -> str:

@@ -84,6 +84,7 @@ class Translator(nn.Module, ABC, Generic[CarryT]):
         takes_paints: whether it reads a "brush" that chooses the paints of vehicles.
         look_ahead_seconds: how far it reads ahead in a file by default. A translator that sets this defines `steps`.
         changes_footage: whether its frames are its input images with changes, so that they keep their size and bit depth.
+        invents_detail: whether it trades PSNR for texture, so that a low PSNR is no sign of a failed training.
         upscale: how many times as wide and high its frames are as its inputs.
         style_regions: the regions that have a style each, for translators with a style encoder.
     """
@@ -99,6 +100,7 @@ class Translator(nn.Module, ABC, Generic[CarryT]):
     takes_paints: bool = False
     look_ahead_seconds: float | None = None
     changes_footage: bool = False
+    invents_detail: bool = False
     upscale: int = 1
     style_regions: Literal["instances", "labels"] = "instances"
 

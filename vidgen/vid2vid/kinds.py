@@ -13,6 +13,7 @@ from vidgen.vid2vid.generators.enhancer import EnhancerModel
 from vidgen.vid2vid.generators.paired import PairedModel
 from vidgen.vid2vid.generators.published import PublishedModel
 from vidgen.vid2vid.generators.street_hd.model import StreetHdModel
+from vidgen.vid2vid.generators.textured import TexturedModel
 from vidgen.vid2vid.model import Vid2Vid
 from vidgen.vid2vid.settings import Config, Generator
 
@@ -22,6 +23,7 @@ _MODELS: dict[str, type[Vid2Vid]] = {
     "enhancer": EnhancerModel,
     "canvas": CanvasModel,
     "paired": PairedModel,
+    "textured": TexturedModel,
     "street-hd": StreetHdModel,
     "custom": CustomModel,
 }

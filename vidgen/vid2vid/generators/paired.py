@@ -148,7 +148,7 @@ class UNet(nn.Module):
 
     def forward(self, images: Tensor) -> tuple[Tensor, Tensor]:
         """Return the gain [N,1,H,W] and the residual [N,3,H,W] for standardized images."""
-        features, skips = convolved(self.stem, _channels_last(images), slope=0), []
+        features, skips = convolved(self.stem, channels_last(images), slope=0), []
         for block in self.down:
             skips.append(features)
             features = block(features)
@@ -182,7 +182,7 @@ class Gate(nn.Module):
         of_pixels = [_cell_means(_magnitude(difference)) for difference in differences]
         of_cells = [_magnitude(_cell_means(difference)) for difference in differences]  # noise cancels out in these
         mismatches = torch.log1p(_MISMATCH_GAIN * torch.cat([*of_pixels, *of_cells], dim=1)) - 1
-        features = convolved(self.first, _channels_last(mismatches), slope=0)
+        features = convolved(self.first, channels_last(mismatches), slope=0)
         features = features + convolved(self.context, features, slope=0)
         trust, followed = (_HEAD_SCALE * self.head(features).float()).split(1, dim=1)
         return _MOST_TRUST * torch.tanh(trust / _MOST_TRUST), planes.enlarge(1 + followed, _CELL_PIXELS)
@@ -380,15 +380,18 @@ class PairedModel(Vid2Vid):
         return [phase for phase in super().discriminator_phases(stage) if (phase.modules[0] in of_motion) == stage.uses_past]
 
     def generator_losses(self, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
-        errors = output.frames - batch.window_target
-        root_mean_squares = (errors.square().mean(dim=(2, 3, 4)) + _LEAST_SQUARED_ERROR).sqrt()
-        losses = {"pixel": self.settings.pixel_weight * root_mean_squares.mean()}
+        losses = {"pixel": self.settings.pixel_weight * pixel_loss(output.frames - batch.window_target)}
         if not step.stage.uses_past:
             return losses | self.objective.frame_losses(step, batch, output, networks)
         if batch.start > 0:
             warp_error, flicker = _errors_along_flow(batch, output)
             losses |= {"warp": self.settings.pixel_weight * warp_error, "flicker": self.settings.flicker_weight * flicker}
         return losses | self.temporal_losses(step, batch, output, networks)
+
+
+def pixel_loss(errors: Tensor) -> Tensor:
+    """Average the root mean square error of each frame of [B,T,C,H,W]."""
+    return (errors.square().mean(dim=(2, 3, 4)) + _LEAST_SQUARED_ERROR).sqrt().mean()
 
 
 def _sampled_colors(batch: Batch) -> Tensor:
@@ -446,5 +449,6 @@ def _starting_at_zero(conv: nn.Conv2d) -> nn.Conv2d:
     return conv
 
 
-def _channels_last(images: Tensor) -> Tensor:
+def channels_last(images: Tensor) -> Tensor:
+    """Bring [N,C,H,W] into the layout that convolutions prefer, except in an exported graph."""
     return images if torch.compiler.is_exporting() else images.contiguous(memory_format=torch.channels_last)

@@ -21,6 +21,7 @@ from vidgen.vid2vid.settings.convolutional import Generator
 from vidgen.vid2vid.settings.custom import CustomSettings
 from vidgen.vid2vid.settings.paired import PairedSettings
 from vidgen.vid2vid.settings.street_hd import StreetHdSettings
+from vidgen.vid2vid.settings.textured import TexturedSettings
 
 __all__ = ["Config", "Discriminators", "Generator", "LossWeights", "PastCorruption", "Region", "Schedule", "inputs", "pretrained"]
 
@@ -36,6 +37,7 @@ def _tag_of(generator: Any) -> str:
 AnyGenerator = Annotated[
     Annotated[Generator, Tag("published")]  # and compact, enhancer, canvas
     | Annotated[PairedSettings, Tag("paired")]
+    | Annotated[TexturedSettings, Tag("textured")]
     | Annotated[StreetHdSettings, Tag("street-hd")]
     | Annotated[CustomSettings, Tag("custom")],
     Discriminator(_tag_of),

@@ -73,6 +73,10 @@ class GeneratorSettings(Settings):
         """Return how many times as wide and high its frames are as its inputs."""
         return 1
 
+    def for_use(self) -> Self:
+        """Return these settings without the generator's own discriminators and pretrained networks."""
+        return self
+
 
 class Region(Settings):
     """A part of the image, such as the face, with its own discriminator: a square of a quarter of the width around it."""
@@ -243,4 +247,5 @@ class BaseConfig(ConditionalConfig):
     def for_use(self) -> Self:
         discriminators = self.discriminators.model_copy(update={"patch": False, "num_temporal_scales": 0, "region": None})
         losses = self.losses.model_copy(update={"warp_error_gan_weight": 0.0})
-        return self.model_copy(update={"discriminators": discriminators, "losses": losses, "features": None})
+        parts = {"generator": self.generator.for_use(), "discriminators": discriminators, "losses": losses, "features": None}
+        return self.model_copy(update=parts)

@@ -37,10 +37,16 @@ time.monotonic = time.process_time  # the time limit counts CPU seconds, which o
 from vidgen.system.tuning import tune_process
 tune_process()
 import vidgen
-pairs, out, seconds, *sets = sys.argv[1:]
-result = vidgen.train(pairs, out, sets=sets, time_limit_seconds=float(seconds), started=0, threads=1, overwrite=True)
+pairs, out, seconds, texture, *sets = sys.argv[1:]
+options = {"sets": sets, "texture": texture == "True", "time_limit_seconds": float(seconds)}
+result = vidgen.train(pairs, out, started=0, threads=1, overwrite=True, **options)
 print(f"{pairs}: {result['steps']} steps in {time.process_time():.0f} CPU seconds", file=sys.stderr)
 """
+
+
+def train_for(seconds: float, pairs: Path, run: Path, sets: list[str], *, texture: bool = False) -> None:
+    """Train on one thread for so many CPU seconds, in a process of its own."""
+    subprocess.run([sys.executable, "-c", _TRAINING, pairs, run, str(seconds), str(texture), *sets], check=True)
 
 
 def run_methods(folder: Path, seconds: float, sets: list[str]) -> dict[str, np.ndarray]:
@@ -52,7 +58,7 @@ def run_methods(folder: Path, seconds: float, sets: list[str]) -> dict[str, np.n
     if not steady.exists():
         deflicker(open_source(unet), steady)
     if not ours.exists():
-        subprocess.run([sys.executable, "-c", _TRAINING, folder / "pairs", run, str(seconds), *sets], check=True)
+        train_for(seconds, folder / "pairs", run, sets)
         Model.load(run, threads=1).translate(folder / "input").save(ours)
     places = {"input": folder / "input", "U-Net": unet, "U-Net, deflickered": steady, "vidgen": ours}
     return {name: read_frames(place) for name, place in places.items()}

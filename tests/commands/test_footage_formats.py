@@ -200,6 +200,9 @@ def test_a_model_that_draws_anew_writes_8_bit_srgb_unless_it_is_told_to_keep_mor
     kept, plain = (shown(name, on_white=True)[:, :32].mean((0, 1)) for name in ("kept.mov", "plain.mov"))
     assert kept == pytest.approx(plain, abs=2)
 
+    write_exr("lit", lit(shot()))
+    assert_warnings(run(line.replace("{clip}", "lit"), "out/%04d.exr"), ["highlights above white"])
+
 
 def test_side_by_side_has_8_bits_and_says_so(run):
     FORMATS["ProRes 422"].write()

@@ -65,6 +65,7 @@ def test_a_lamp_that_was_painted_out_does_not_come_back():
 def test_noise_below_black_stays_removed():
     noisy = np.random.default_rng(0).normal(5, 10, (32, 32, 3)).astype(np.float32)
     assert with_excess(np.full_like(noisy, 5), NativeImage(noisy, EXR), WHITE).std() < 0.3
+    assert not loses_excess(NativeImage(noisy, EXR), np.full_like(noisy, 5))
 
 
 @pytest.mark.parametrize(

@@ -142,15 +142,25 @@ class Result:
         """Convert a frame in the source's color and depth, with or without alpha."""
         return self._stored(NativeImage(pixels, self._own))
 
-    def of_drawn(self, picture: np.ndarray, pts: int) -> np.ndarray:
-        """Convert a frame that was drawn anew, [H,W,3] in sRGB. It may get the alpha of the source's frame at this time."""
+    def of_drawn(self, picture: np.ndarray, pts: int, highest: float = WHITE) -> np.ndarray:
+        """Convert a frame that was drawn anew, [H,W,3] in sRGB. It may get the alpha of the source's frame at this time.
+
+        Args:
+            highest: see `WorkingSpace.highest_input`.
+        """
         image = NativeImage(picture, SRGB if picture.dtype == np.uint8 else Color(bits=32))
-        return self._stored(self._with_alpha(image, self._original(pts)) if self._own.has_alpha else image)
+        may_lose_highlights = self._source.color.is_float and self.plan.color.bits > 8
+        if not (self._own.has_alpha or may_lose_highlights):
+            return self._stored(image)
+        original = self._original(pts)
+        if may_lose_highlights:
+            self._check_excess(original, picture, highest)
+        return self._stored(self._with_alpha(image, original))
 
     def of_changed(self, picture: np.ndarray, pts: int, space: WorkingSpace) -> np.ndarray:
         """Convert a frame that a network has changed, [H,W,3] in sRGB. It gets what the network could not see of the source."""
         if self._own.is_plain or space.result_color is not None:
-            return self.of_drawn(picture, pts)
+            return self.of_drawn(picture, pts, space.highest_input)
         original = self._original(pts)
         opaque = replace(original, pixels=original.pixels[..., :3] if self.plan.has_alpha else original.on_white())
         pixels = with_excess(picture, opaque, space.highest_input)

@@ -30,6 +30,8 @@ _NOISE_CHANGES = 3.0
 """An excess below so many times the network's change is taken for noise."""
 _NOTABLE_EXCESS, _NOTABLE_SHARE = 8.0, 1e-3
 """A loss counts from so many levels, in this share of the pixels."""
+_BLOCK_PIXELS, _SHADOW = 4, 64.0
+"""It is looked for in the means of such blocks, if they are brighter than this level. Noise below black is no loss."""
 
 
 @dataclass(frozen=True)
@@ -155,12 +157,11 @@ def with_excess(result: np.ndarray, original: NativeImage, highest: float) -> np
 
 def loses_excess(original: NativeImage, result: np.ndarray, highest: float = WHITE) -> bool:
     """Tell whether native pixels lack much of the excess of the image that they were made from."""
-    size = (original.pixels.shape[0], original.pixels.shape[1])
-    had, has = (
-        _largest(np.abs(_split(NativeImage(np.ascontiguousarray(pixels[::2, ::2, :3]), original.color), highest)[1]))
-        for pixels in (original.pixels, resized(result, size))
-    )
-    return bool(np.mean((had > _NOTABLE_EXCESS) & (has < had / 2)) > _NOTABLE_SHARE)
+    height, width = (max(1, side // _BLOCK_PIXELS) for side in original.pixels.shape[:2])
+    before, after = (resized(pixels[..., :3].astype(np.float32), (height, width)) for pixels in (original.pixels, result))
+    had, has = (_largest(np.abs(_split(NativeImage(blocks, original.color), highest)[1])) for blocks in (before, after))
+    is_lost = (had > _NOTABLE_EXCESS) & (has < had / 2) & (_largest(before) > _SHADOW)
+    return bool(is_lost.mean() > _NOTABLE_SHARE)
 
 
 def resized(pixels: np.ndarray, size: tuple[int, int]) -> np.ndarray:

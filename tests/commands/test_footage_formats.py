@@ -175,10 +175,9 @@ def test_a_container_without_alpha_refuses_to_keep_it(run, command):
     assert not Path("out.mp4").exists()
 
 
-def test_alpha_that_begins_in_a_later_frame_is_kept_or_named(run):
-    frames = CUTOUT.copy()
-    frames[0, ..., 3] = 1
-    write_pngs("in", frames, np.uint8)
+@pytest.mark.parametrize("first", [shot()[0], np.insert(shot()[0], 3, 1, axis=2)], ids=["RGB", "opaque RGBA"])
+def test_alpha_that_begins_in_a_later_frame_is_kept_or_named(run, first):
+    write_pngs("in", [first, *CUTOUT[1:]], np.uint8)
     assert_warnings(run(COMMANDS["translate"], "white/"), [ON_WHITE])
     assert_warnings(run(COMMANDS["translate"], "out/", "--keep", "alpha"), [])
     assert np.array_equal(native("out[1:]"), native("in[1:]"))

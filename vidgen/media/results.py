@@ -149,7 +149,7 @@ class Result:
             highest: see `WorkingSpace.highest_input`.
         """
         image = NativeImage(picture, SRGB if picture.dtype == np.uint8 else Color(bits=32))
-        may_lose_highlights = self._source.color.is_float and self.plan.color.bits > 8
+        may_lose_highlights = self.plan.color.bits > 8 and self._source.color.is_float
         if not (self._own.has_alpha or may_lose_highlights):
             return self._stored(image)
         original = self._original(pts)
@@ -217,7 +217,7 @@ class Result:
             return
         least_share, samples = (0, image.pixels[..., :3]) if color.is_float else (_CLIPPED_SHARE, image.pixels[::4, ::4, 1])
         if np.mean(samples > 255 + _MARGIN_LEVELS) > least_share:
-            self._warn(f"highlights above white are clipped; {_EXR_HINT}")
+            self._warn("highlights above white are clipped" + f"; {_EXR_HINT}" * color.is_srgb)
         if color.is_float and samples.min() < -_MARGIN_LEVELS:
             self._warn(f"negative values are clipped; {_EXR_HINT}")
 

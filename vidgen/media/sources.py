@@ -24,6 +24,7 @@ from vidgen.imaging.cuts import are_unrelated
 from vidgen.media import images, label_arrays, paths, tracks, video
 from vidgen.media.color import SRGB, Color
 from vidgen.media.conversion import log_once
+from vidgen.media.sampling import spread_over
 from vidgen.media.video import FrameKind
 
 log = logging.getLogger(__name__)
@@ -32,6 +33,7 @@ _NUM_NEIGHBORS = 3
 
 FOLDER_FRAME_RATE = Fraction(25)
 """Default frames per second for folders of images."""
+_NUM_SAMPLED_FOR_ALPHA = 32
 
 
 @dataclass(frozen=True)
@@ -175,7 +177,10 @@ class ImageSource(_FileSource):
     @property
     def color(self) -> Color:
         if self._color is None:
-            self._color = images.read_native(self.files[0]).color
+            first = images.read_native(self.files[0]).color
+            # Optimizers save the opaque frames of a sequence without an alpha channel.
+            others = filter(images.is_image, spread_over(self.files[1:], _NUM_SAMPLED_FOR_ALPHA))
+            self._color = replace(first, has_alpha=first.has_alpha or any(map(images.has_alpha, others)))
         return self._color
 
     def __iter__(self) -> Iterator[Frame]:

@@ -155,6 +155,7 @@ VALUES = {
     "start_scale": "2",
     "host": "localhost",
     "num_streets": "1",
+    "keep": "alpha",
 }
 """Other texts and paths get a word that means nothing. Whatever reads it fails, or writes a file of that name."""
 VALUES_OF_COMMANDS = {"export": {"size": "64x32"}}

@@ -124,7 +124,13 @@ def tour(recorder: Recorder) -> None:
     knob, end = (page.place("#canvas", across) for across in (0.35, 0.08))
     recorder.take(0.8)
     recorder.drag(np.linspace(knob, end, 3).tolist())
-    recorder.play(range(3, 21, 3), 0.13)
+    recorder.press("#car-paints [value=yellow]", "true", 0.4)
+    car = page.place("#canvas", 0.21, 0.55)
+    recorder.mouse("mouseMoved", car)
+    recorder.take(0.5)
+    page.click(*car)
+    page.wait("command.textContent.includes('--paint')")
+    recorder.play(range(0, 18, 3), 0.13)
     recorder.seconds[-1] = 0.6
 
     recorder.open_example("photo", "found.textContent")

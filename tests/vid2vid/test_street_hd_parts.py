@@ -128,11 +128,12 @@ def votes_for(*objects, heading=1.0):
     return Geometry(*[others] * 7, scores, boxes, views, kinds, others, others + 1.7, others, others)
 
 
-def followed(*frames):
+def followed(*frames, is_labeled=True):
     """Yield the tracks of each frame, which is a list of objects or a geometry."""
     found, num_born = Tracks.of_table(torch.zeros(1, tracks.NUM_TRACKS, tracks.NUM_FIELDS)), torch.zeros(1, 1)
     for frame in frames:
-        found, num_born = tracks.follow(found, num_born, frame if isinstance(frame, Geometry) else votes_for(*frame), moving())
+        geometry = frame if isinstance(frame, Geometry) else votes_for(*frame)
+        found, num_born = tracks.follow(found, num_born, geometry, moving(), torch.full((1, 1, ROWS, COLUMNS), is_labeled))
         yield found
 
 
@@ -187,6 +188,11 @@ def test_a_pedestrian_who_is_hidden_by_a_car_still_exists(log_ratio, drawn):
     for frame in frames:
         frame.log_nearest[..., :4] += log_ratio
     assert numbers_drawn(frames, look_ahead=6) == drawn
+
+
+def test_no_object_begins_where_the_labels_show_none():
+    *_, last = followed(*seen_in("xxx"), is_labeled=False)
+    assert not last.hits.any()
 
 
 def test_a_passing_car_is_drawn_until_it_has_left_the_frame():

@@ -1,8 +1,8 @@
 """Follows objects from frame to frame, in a table with a fixed number of rows.
 
 Every cell of an object votes for its whole box, and says how wrong it may be. A track takes the mean of the votes that resemble its
-own box as the measurement of a Kalman filter. A peak of the score that no track explains starts a new one. `cast` decides which
-tracks are drawn.
+own box as the measurement of a Kalman filter. A peak of the score that no track explains starts a new one, if it lies on the
+labels of an object. `cast` decides which tracks are drawn.
 
 Source: Bewley et al., "Simple Online and Realtime Tracking", ICIP 2016.
 """
@@ -80,10 +80,16 @@ _FIELDS = (4, 4, 8, 3, 1, 4, len(KINDS), 1, 1, 1, 1, 1)
 NUM_FIELDS = sum(_FIELDS)
 
 
-def follow(before: Tracks, num_born: Tensor, geometry: Geometry, camera: Camera) -> tuple[Tracks, Tensor]:
-    """Update the tracks with the votes of a frame. Returns them, and how many [N,1] have been born so far."""
-    votes, peak_scores = _votes_of(geometry)
-    peaks = Tracks.of_table(rows(votes._replace(score=peak_scores).table, peak_scores[..., 0].topk(NUM_TRACKS).indices))
+def follow(before: Tracks, num_born: Tensor, geometry: Geometry, camera: Camera, is_labeled: Tensor) -> tuple[Tracks, Tensor]:
+    """Update the tracks with the votes of a frame. Returns them, and how many [N,1] have been born so far.
+
+    Args:
+        is_labeled: bool [N,1,h,w], the cells with the label of an object. The network also sees objects that the labels miss,
+            which is right for those that it knows, but would invent new ones.
+    """
+    votes, cells, peak_scores = _votes_of(geometry)
+    birth_scores = peak_scores * is_labeled.flatten(1).gather(1, cells)[..., None]
+    peaks = Tracks.of_table(rows(votes._replace(score=birth_scores).table, birth_scores[..., 0].topk(NUM_TRACKS).indices))
     expected = before._replace(box=_passed(before, camera) + before.velocity, variances=one_frame_later(before.variances))
     tracks = _updated(expected, votes, peak_scores)
 
@@ -125,8 +131,8 @@ def _passed(tracks: Tracks, camera: Camera) -> Tensor:
     return torch.cat([turned, drop * growth.exp(), log_sides + growth], dim=2)
 
 
-def _votes_of(geometry: Geometry) -> tuple[Tracks, Tensor]:
-    """Return the cells with the highest scores as tracks, and their scores [N,V,1] where they exceed their neighbors, or else 0."""
+def _votes_of(geometry: Geometry) -> tuple[Tracks, Tensor, Tensor]:
+    """Return the cells with the highest scores as tracks, their numbers [N,V], and the scores [N,V,1] of the peaks among them."""
     scores = torch.sigmoid(geometry.score_logits)
     peak_scores = scores * (scores >= F.max_pool2d(scores, 3, stride=1, padding=1))
     score, numbers = scores.flatten(1).topk(_NUM_VOTES)
@@ -148,7 +154,7 @@ def _votes_of(geometry: Geometry) -> tuple[Tracks, Tensor]:
         score=score,
         hits=(score > _MIN_SCORE).to(score.dtype),
     )
-    return votes, of_votes(peak_scores)
+    return votes, numbers, of_votes(peak_scores)
 
 
 def _updated(tracks: Tracks, votes: Tracks, peak_scores: Tensor) -> Tracks:

@@ -30,8 +30,8 @@ NUM_LOTS = 64
 """The town repeats after so many houses."""
 _PERIOD_M = NUM_LOTS * LOT_M
 _MAX_DISPARITY = 0.6
-_CORRECTION_M, _MIN_CORRECTION = 15.0, 0.003
-"""A wrong depth shrinks to 1 / e while the camera travels this far, and by this share in each frame while it stands."""
+_CORRECTION_M = 15.0
+"""A wrong depth shrinks to 1 / e while the camera travels this far. While it stands, any change would be seen."""
 _NEAR_BLUR, _FAR_BLUR, _FAR_SHARE = 1.5, 16.0, 1e-3
 """Columns over which predictions are smoothed, and over which they are continued where a layer does not show."""
 _STIFFNESS = 9.0
@@ -100,7 +100,7 @@ def observe(surfaces: Tensor, log_disparity: Tensor, camera: Camera, start_m: Te
 def carry(before: Walls, seen: Walls, camera: Camera) -> Walls:
     """Move the walls of the previous frame with the camera, and correct them toward those that are seen now."""
     moved = _moved(before, camera)
-    correction = (_MIN_CORRECTION + camera.way_m.abs() / _CORRECTION_M).clamp(max=1) * seen.known
+    correction = (camera.way_m.abs() / _CORRECTION_M).clamp(max=1) * seen.known
     rate = torch.maximum(correction, 1 - moved.known)
     disparity = torch.lerp(moved.disparity.log(), seen.disparity.log(), rate).exp()
     along_m = _relaxed(moved.along_m, disparity, moved.known, camera)

@@ -45,6 +45,8 @@ _TEXTURE_RATE = 8.0
 """Few pixels meet each texel in a step, so textures learn this much faster than networks."""
 _BLENDING_WEIGHT = 300.0
 """The errors of the blend are small differences."""
+_FIXED_GAINS = {catalog.Surface.SKY: 1.0, catalog.Surface.POLE: 1.4}
+"""Rendered frames have no hills in the distance, and their poles are flat and as gray as the road. So this light is not learned."""
 _MEMORY = "memory "
 """How the names of the extras begin that hold the memory before a frame."""
 _USUAL_INTERVAL_S = 1 / 20
@@ -232,10 +234,10 @@ class StreetHdModel(Vid2Vid):
         is_labeled = self.network.classes[batch.window_condition.main.flatten(0, 1)] == surfaces
         found: Losses = {}
         if not self.settings.tunes_textures:
-            # Rendered frames have neither round poles nor hills in the distance, and the shading must not learn to undo those.
-            is_visible = is_visible & (surfaces != catalog.Surface.POLE) & (surfaces != catalog.Surface.SKY)
-            gain_of_sky = output.extras["gains"][:, :, 1 + decoder.OWN_GAINS.index(catalog.Surface.SKY)]
-            found["sky"] = self.settings.shading_weight * (gain_of_sky - 1).abs().mean()
+            for surface, wanted in _FIXED_GAINS.items():
+                gain = output.extras["gains"][:, :, 1 + decoder.OWN_GAINS.index(surface)]
+                found[surface.name.lower()] = self.settings.shading_weight * (gain - wanted).abs().mean()
+                is_visible = is_visible & (surfaces != surface)
         return found | {
             "shading": self.settings.shading_weight * losses.shading_error(drawn, real, surfaces, is_visible & is_labeled),
             "colors": self.settings.color_weight * losses.color_error(drawn, real, surfaces, is_visible),

@@ -11,7 +11,7 @@ model:
     sequence_steps: 700
     texture_steps: 150
     object_steps: 3000
-    mask_steps: 60
+    mask_steps: 120
   # The image discriminator works on pretrained features, and the temporal one on warp errors. They replace the published ones.
   discriminators: {patch: false, num_temporal_scales: 0}
   features:

@@ -24,8 +24,8 @@ log = logging.getLogger(__name__)
 HEIGHT = 384
 FPS = 15
 SECONDS = 5
-_FIRST_DRIVE = 15
-"""The seed of a drive with an open view."""
+_FIRST_DRIVE = 24
+"""The seed of a drive along bends with an open view."""
 _EXAMPLES = Path(vidgen.__file__).parent / "data" / "examples"
 _EXPOSURE, _NOISE_LEVELS = 0.4, 8
 """Of the clips that a model is to restore."""
@@ -60,7 +60,7 @@ def tour(out: Path, seed: int, max_video_bytes: float) -> None:
 def _street(out: Path, seed: int) -> Job:
     maps, instances, video = out / "segmentation.mkv", out / "instances.mkv", out / "translated.mp4"
     size = f"{2 * HEIGHT}x{HEIGHT}"
-    drive(maps, instances=instances, seconds=SECONDS, fps=FPS, size=size, seed=_FIRST_DRIVE + seed, overwrite=True)
+    drive(maps, instances=instances, road="bends", seconds=SECONDS, fps=FPS, size=size, seed=_FIRST_DRIVE + seed, overwrite=True)
     model = vidgen.load("street-hd")
     model.translate(maps, instances=instances, seed=seed).save(video, overwrite=True)
     return Job(

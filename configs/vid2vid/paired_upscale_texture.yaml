@@ -2,4 +2,4 @@
 # paired_upscale.yaml, followed by fine texture from two discriminators. `vidgen train --texture` chooses it for such data.
 extends: vid2vid/paired_upscale
 model:
-  generator: {kind: textured, channels: [32, 48]}
+  generator: {kind: textured}

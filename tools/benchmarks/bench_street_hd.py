@@ -218,7 +218,7 @@ def drawn_vehicles(model: vidgen.Model, labels: np.ndarray, fps: float) -> Itera
         angles, drops = grids.onto_cylinder(x, y - scene.sight.camera.horizon[0])
         is_drawn = cast.is_drawn[0, :, 0] * families_of(cast.kind)[0, :, Family.VEHICLE] > 0
         objects = objects_of(cast, scene.chances.view(-1, 3)[:, :2])
-        with torch.inference_mode():
+        with torch.inference_mode(), model.runtime.autocast():
             distances = model.translator.network.foreground.places(objects, torch.zeros(len(objects.style), 1, *CROP_SIZE)).distance
         for row in reversed(is_drawn.nonzero()[:, 0].tolist()):
             angle, drop, width, height = objects.box[row]

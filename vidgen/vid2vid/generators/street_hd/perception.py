@@ -143,12 +143,12 @@ def glimpse(network: GeometryNetwork, maps: Mapping[str, Tensor], memory: Memory
     """
     labels = Labels.of(maps["labels"], maps["object_ids"])
     frame_height = maps["labels"].shape[1] / maps["labels"].shape[2]
-    now = outlines(labels.cells)
+    with without_autocast(labels.cells):
+        now = outlines(labels.cells)
+        before = memory["outlines"] if memory else outlines(Labels.of(maps["labels_before"].long()).cells)
     if memory:
-        before = memory["outlines"]
         expected = recalled(memory["summary"], camera_of(memory), now.new_zeros(len(now), dtype=torch.bool), frame_height)
     else:
-        before = outlines(Labels.of(maps["labels_before"].long()).cells)
         expected = now.new_zeros(len(now), NUM_RECALLED + 1, *now.shape[2:])
     geometry: Geometry = network(labels, now - before, expected, frame_height)
     with without_autocast(now):

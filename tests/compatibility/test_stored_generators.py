@@ -45,7 +45,8 @@ def test_a_model_draws_the_same_frames(name):
 
 def test_street_hd_keeps_every_stored_weight_and_shows_its_own_textures():
     """Its compositing may improve, so its frames are compared once their finest detail is gone."""
-    stored, network = load_file("street-hd.safetensors"), vidgen.load("street-hd.safetensors", device="cpu").translator
+    stored = load_file("street-hd.safetensors")
+    network = vidgen.load("street-hd.safetensors", device="cpu", precision="fp32").translator
     loaded, optional = network.state_dict(), optional_weights(network)
     assert {name for name in loaded if name.startswith("generator.")} - stored.keys() == optional
     assert not any(loaded[name].any() for name in optional)

@@ -424,11 +424,14 @@ def _probe_size(facts: Facts, least: int) -> tuple[int, int]:
 
 
 def _probe_videos(plan: _Plan, probe: tuple[int, int]) -> list[list[Mapping[str, np.ndarray]]]:
-    """Two short videos: one of blocks, and one of noise at another size."""
+    """Two short videos: one of blocks, and one of noise at another size.
+
+    A graph of one size gets large blocks in place of the noise. Its model makes choices at every outline, which rounding can tip.
+    """
     if plan.facts.fixed_size:
         return [[{}, {}, {}]]
     if plan.facts.only_size:
-        return [[probe_inputs(plan.inputs, probe, index) for index in range(2)]]
+        return [[probe_inputs(plan.inputs, probe, index, block_px=side) for index in range(3)] for side in (8, probe[1] // 4)]
     other = probe[0] + plan.facts.size_multiple, probe[1]
     return [
         [probe_inputs(plan.inputs, probe, index) for index in range(3)],

@@ -292,13 +292,15 @@ def _varint(file: BinaryIO) -> int:
     raise ValueError("it is another kind of file")
 
 
-def probe_inputs(inputs: tuple[Port, ...], size: Size, frame_index: int, *, blocky: bool = True) -> dict[str, np.ndarray]:
-    """Inputs that are the same on every machine: random moving shapes of an eighth of the frame, or noise in every pixel."""
+def probe_inputs(
+    inputs: tuple[Port, ...], size: Size, frame_index: int, *, blocky: bool = True, block_px: int = 8
+) -> dict[str, np.ndarray]:
+    """Inputs that are the same on every machine: random moving squares, or noise in every pixel."""
     draw = np.random.RandomState(7)  # numpy guarantees that its stream never changes
     height, width = size
     rows, columns = np.arange(height), np.arange(width) + 3 * frame_index
-    tiles = (-(-height // 8), -(-(width + 16) // 8)) if blocky else (height, width + 16)
-    step = 8 if blocky else 1
+    step = block_px if blocky else 1
+    tiles = -(-height // step), -(-(width + 16) // step)
     result = {}
     for port in inputs:
         shape = port.at(size)

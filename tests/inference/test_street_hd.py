@@ -341,7 +341,6 @@ def test_it_draws_the_stored_frames(model):
     assert max(cv2.blur(one, (16, 16)).max() for one in errors) < 6
 
 
-@pytest.mark.slow
 def test_its_graph_draws_the_same_frames(model, tmp_path):
     graph = tmp_path / "street.onnx"
     assert cli.main(["export", "street-hd", "--size", f"{WIDTH}x{HEIGHT}", "-o", str(graph)]) == 0

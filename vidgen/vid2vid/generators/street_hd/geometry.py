@@ -72,6 +72,11 @@ class Labels(NamedTuple):
             seams = grids.seams_between(grids.nearest(instances, classes.shape[1:]), classes >= len(Surface))
         return cls(shares, F.avg_pool2d(shares, 2), seams, riders)
 
+    @property
+    def objects(self) -> Tensor:
+        """The share of each cell that has the label of a known object, [N,1,h,w]."""
+        return self.cells[:, len(Surface) : Group.UNKNOWN].sum(1, keepdim=True)
+
 
 class Geometry(NamedTuple):
     """What the network sees in N frames. The maps have one value for each cell.
@@ -170,7 +175,7 @@ class GeometryNetwork(nn.Module):
         log_sides = _USUAL_LOG_SIDE + sides.clamp(max=4)
         objects, errors, strides = _split(more, (1, 1, 1))
         surface_logits = surfaces + _LABEL_LOGIT * labels.cells[:, : len(Surface)]
-        object_logits = objects + _LABEL_LOGIT * (2 * labels.cells[:, len(Surface) : Group.UNKNOWN].sum(1, keepdim=True) - 1)
+        object_logits = objects + _LABEL_LOGIT * (2 * labels.objects - 1)
         score_logits = _USUAL_SCORE_LOGIT + scores
         with torch.no_grad():
             of_objects = [families_of(kinds.softmax(1), axis=1), score_logits.sigmoid(), offsets, sides, views, strides.sigmoid()]

@@ -110,8 +110,7 @@ def perceive(
         seen_road = ground.observe(geometry.lanes, _markings(geometry, labels.cells), starts_m[-2:])
         seen_walls = walls.observe(probabilities, geometry.log_scenery, camera, starts_m[: len(walls.LAYERS), None], frame_height)
         kept = Tracks.of_table(memory["tracks"] * ~grids.per_video(is_new, memory["tracks"]))
-        is_labeled = labels.cells[:, len(Surface) : Group.UNKNOWN].sum(1, keepdim=True) > 0
-        objects, num_born = tracks.follow(kept, memory["num_born"], geometry, camera, is_labeled)
+        objects, num_born = tracks.follow(kept, memory["num_born"], geometry, camera, is_labeled=labels.objects > 0)
 
         memory = {
             **_follow_scenery(seen_walls, seen_road, camera, memory, is_unplaced),

@@ -263,7 +263,7 @@ class Recurrence(Translator[Carry]):
     def prime(self, condition: Condition, frames: Tensor) -> Carry | None:
         if self.num_past_frames == 0:
             return None
-        before = [self._remembered(_frame_of(condition, time)) for time in self._last_times(condition.num_frames)]
+        before = [self._remembered(frame_of(condition, time)) for time in self._last_times(condition.num_frames)]
         past = frame_pyramid(frames[:, self._last_times(frames.shape[1])].float(), self.num_active_scales)
         return Carry(_copied(before), past, self._empty_memory(condition), frames.shape[1])
 
@@ -295,7 +295,7 @@ class Recurrence(Translator[Carry]):
             if carry.past:
                 previous.append(carry.past[-1][:, -1].detach())
 
-            now = _frame_of(condition, time)
+            now = frame_of(condition, time)
             inputs = FrameInputs(now, carry.before, carry.past, carry.memory, begins, carry.num_frames, num_scales=num_scales)
             if training is not None:
                 inputs = self._for_training(inputs, replace(training, time=training.time + time))
@@ -310,7 +310,7 @@ class Recurrence(Translator[Carry]):
     def _started(self, carry: Carry, condition: Condition, num_scales: int) -> Carry:
         """Return the carry before the first frame of a condition."""
         main = condition.main
-        before = (self._remembered(_frame_of(condition, 0)),) * self.num_past_frames
+        before = (self._remembered(frame_of(condition, 0)),) * self.num_past_frames
         past = self._empty_past(len(main), (main.shape[-2], main.shape[-1]), num_scales, main.device)
         return Carry(before, past, {**self._empty_memory(condition), **carry.memory})
 
@@ -361,7 +361,7 @@ class Recurrence(Translator[Carry]):
         num_scales = self.num_active_scales
         past = tuple(state[f"generated_{scale}"] for scale in range(num_scales if before else 0))
         memory: Tensors = {name: value for name, value in state.items() if not name.startswith(_RESERVED_NAMES)}
-        inputs = FrameInputs(_frame_of(condition, 0), before, past, memory, begins, frame_number, num_scales=num_scales)
+        inputs = FrameInputs(frame_of(condition, 0), before, past, memory, begins, frame_number, num_scales=num_scales)
         composition, past, memory = self._advance(inputs, begins)
         after |= {f"generated_{scale}": frames for scale, frames in enumerate(past)}
         return composition.frame.unsqueeze(1), {**memory, **after}
@@ -410,7 +410,8 @@ _RESERVED_NAMES = ("past_", "generated_", "num_frames")
 """How the recurrence's own tensors in the state of a graph begin. All others are the generator's memory."""
 
 
-def _frame_of(condition: Condition, time: int) -> Tensors:
+def frame_of(condition: Condition, time: int) -> Tensors:
+    """Return the tensors of one moment without their time axis, and those of the whole video as they are."""
     return {name: value if name in condition.whole_video else value[:, time] for name, value in condition.tensors.items()}
 
 

@@ -16,6 +16,7 @@ from vidgen.vid2vid.generators.street_hd import cast, fast, grids, perception, t
 from vidgen.vid2vid.generators.street_hd.cast import Cast
 from vidgen.vid2vid.generators.street_hd.network import NUM_CHANCES, Picture, StreetNetwork
 from vidgen.vid2vid.generators.street_hd.perception import Memory, Sight
+from vidgen.vid2vid.recurrence import frame_of
 
 _NEAR_DISPARITY = 0.15
 """An explanation shows this disparity as white."""
@@ -98,7 +99,7 @@ class StreetSteps:
         self._frame: Tensor | None = None
 
     def read(self, condition: Condition) -> Scene:
-        now = {name: value if name in condition.whole_video else value[:, 0] for name, value in condition.tensors.items()}
+        now = frame_of(condition, 0)
         labels, is_first = now["labels"], self._memory is None
         chances = chances_of(noise.seed_of(now["noise"]) if "noise" in now else 0, labels.device)
         if self._memory is None:

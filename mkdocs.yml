@@ -65,7 +65,6 @@ nav:
       - Generate a drive: recipes/drives.md
       - Weather and ground truth: recipes/weather.md
       - Your own drive in any weather: recipes/own-drive.md
-      - Train on your footage: recipes/street-training.md
       - Label a drive: recipes/label-drives.md
       - Earlier street models: recipes/street-gan.md
   - Photos and loops:

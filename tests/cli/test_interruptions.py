@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import signal
 import subprocess
 import sys
@@ -52,7 +53,10 @@ def by_question():
             time.sleep(0.1)
             update(done)
 
-for work in (by_callback, by_destructor, by_itself, by_question):
+def by_generated_code():
+    exec("signal.raise_signal(signal.SIGINT)")
+
+for work in (by_callback, by_destructor, by_itself, by_question, by_generated_code):
     cli.cli.command(work.__name__, example="-")(work)
 sys.exit(cli.main(sys.argv[1:]))
 """
@@ -71,6 +75,13 @@ def test_a_signal_is_not_lost_where_python_ignores_exceptions(where: str, number
     done = run(where, number)
     assert done.returncode == code
     assert "Traceback" not in done.stderr
+
+
+def test_ctrl_c_within_generated_code_ends_a_module_with_the_usual_exit_code(tmp_path) -> None:
+    (tmp_path / "program.py").write_text(PROGRAM.format(number=0))
+    line = [sys.executable, "-m", "program", "by_generated_code"]
+    done = subprocess.run(line, cwd=tmp_path, env={**os.environ, "PYTHONPATH": str(REPOSITORY)}, capture_output=True, check=False)
+    assert done.returncode == 130
 
 
 def test_other_errors_of_destructors_are_told_as_python_tells_them() -> None:

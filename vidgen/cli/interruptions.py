@@ -45,6 +45,8 @@ class Interruptions:
             sys.unraisablehook = tell
             for number, handler in handlers.items():
                 signal.signal(number, handler)
+            if self._raised is not None:
+                _mark_as_handled()
 
     def noticed_by(self, display: Display) -> Display:
         """Wrap a display so that work which still reports progress after an interruption is interrupted again."""
@@ -80,6 +82,15 @@ class _Noticing:
                 show(done)
 
             yield update
+
+
+def _mark_as_handled() -> None:
+    """Keep `python -m` from ending by SIGINT after a `KeyboardInterrupt` that was caught.
+
+    CPython counts one as unhandled as soon as it leaves the `exec` of a string, which every import of a dataclass runs. The next
+    such call clears that mark.
+    """
+    exec("")
 
 
 def _send_again_or_tell(tell: Callable[[Any], Any], ignored: Any) -> None:

@@ -442,7 +442,7 @@ def _probe_videos(plan: _Plan, probe: tuple[int, int]) -> list[list[Mapping[str,
 def _probe_frames(translator: Translator[Any], plan: _Plan, size: tuple[int, int]) -> np.ndarray:
     """The frames for the card's check [2,3,H,W]. They follow known ones: a first frame may depend on rounding."""
     video = [probe_inputs(plan.inputs, size, index) for index in range(2)]
-    known = torch.from_numpy(probe_frames(size, plan.facts.upscale))
+    known = torch.from_numpy(probe_frames(plan.facts.result_size(size)))
     past = translator.prime(_condition(plan, video[0]).repeat(len(known)), known[None]) if plan.states else None
     return _reference(translator, plan, video, past)
 

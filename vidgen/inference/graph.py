@@ -327,10 +327,9 @@ def with_time(inputs: tuple[Port, ...], arrays: Mapping[str, np.ndarray], size: 
     return {port.name: arrays[port.name][:, None] if port.per_frame else arrays[port.name] for port in inputs}
 
 
-def probe_frames(size: Size, upscale: int = 1) -> np.ndarray:
+def probe_frames(size: Size) -> np.ndarray:
     """Two frames that are the same on every machine, float32 [2,3,H,W] in -1..1: the known past for `Check`."""
     port = Port("frames", "float32", (1, 3, "height", "width"), {"range": [-1, 1]})
-    size = upscale * size[0], upscale * size[1]
     return np.concatenate([probe_inputs((port,), size, frame_index)["frames"] for frame_index in (0, 1)])
 
 

@@ -136,7 +136,7 @@ def probe_steps(backend: GraphBackend) -> Iterator[GraphStep]:
     """The two steps whose frames the graph's card has."""
     card, size = backend.card, backend.card.check.size
     video = [with_time(card.inputs, probe_inputs(card.inputs, size, frame_index), size) for frame_index in range(2)]
-    return backend.steps(video, backend.prime(video[0], probe_frames(size, card.facts.upscale)))
+    return backend.steps(video, backend.prime(video[0], probe_frames(card.facts.result_size(size))))
 
 
 def verdict_of(backend: GraphBackend) -> Verdict:

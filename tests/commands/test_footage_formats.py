@@ -67,6 +67,7 @@ COMMANDS = {
     "edit": "edit {clip} masks --blur 1",
 }
 ON_WHITE = "transparent parts are shown on white; to keep them, add --keep alpha"
+ROUNDED = "new and changed pixels have only the precision of 8 bits"
 
 
 @pytest.fixture(scope="module")
@@ -131,6 +132,7 @@ def assert_tracks_are_kept(out):
 
 
 def assert_warnings(found, expected):
+    found = [warning for warning in found if ROUNDED in expected or ROUNDED not in warning]  # it has a test of its own
     assert len(found) == len(expected), found
     assert all(any(words in warning for warning in found) for words in expected), found
 
@@ -193,7 +195,7 @@ def test_a_model_that_draws_anew_writes_8_bit_srgb_unless_it_is_told_to_keep_mor
     assert open_source("plain.mov").color.is_plain
     assert_tracks_are_kept("plain.mov")
 
-    assert_warnings(run(line, "kept.mov", "--keep", "depth,color,alpha"), [TEN_OF_TWELVE])
+    assert_warnings(run(line, "kept.mov", "--keep", "depth,color,alpha"), [TEN_OF_TWELVE, ROUNDED])
     assert open_source("kept.mov").color == open_source("in.mov").color
     assert np.abs(native("kept.mov") - native("in.mov"))[..., 3].max() < 1
     kept, plain = (shown(name, on_white=True)[:, :32].mean((0, 1)) for name in ("kept.mov", "plain.mov"))
@@ -201,6 +203,17 @@ def test_a_model_that_draws_anew_writes_8_bit_srgb_unless_it_is_told_to_keep_mor
 
     write_exr("lit", lit(shot()))
     assert_warnings(run(line.replace("{clip}", "lit"), "out/%04d.exr"), ["highlights above white"])
+
+
+@pytest.mark.parametrize("name", ["H.264 in P3", "ProRes 422"])
+@pytest.mark.parametrize("command", COMMANDS)
+def test_pixels_that_were_changed_in_8_bits_are_named_in_a_deeper_file(run, command, name):
+    case = FORMATS[name]
+    case.write()
+    write_png(Path("graded.png"), shown("in.mov", on_white=True) // 2)
+    warnings = run(COMMANDS[command].replace("key.png", "graded.png"), case.out)
+    is_rounded = command in ("keyframes", "edit") and case.bits > 8
+    assert [ROUNDED in warning for warning in warnings] == [True] * is_rounded
 
 
 def test_side_by_side_has_8_bits_and_says_so(run):

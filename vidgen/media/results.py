@@ -148,7 +148,10 @@ class Result:
         Args:
             highest: see `WorkingSpace.highest_input`.
         """
-        image = NativeImage(picture, SRGB if picture.dtype == np.uint8 else Color(bits=32))
+        is_rounded = picture.dtype == np.uint8
+        if is_rounded:
+            self._warn_of_rounding()
+        image = NativeImage(picture, SRGB if is_rounded else Color(bits=32))
         may_lose_highlights = self.plan.color.bits > 8 and self._source.color.is_float
         if not (self._own.has_alpha or may_lose_highlights):
             return self._stored(image)
@@ -175,6 +178,8 @@ class Result:
         """
         if self._own.is_plain and not self._own.has_alpha:
             return self.of_native(picture)
+        if not np.array_equal(picture[..., :3], shown.pixels):
+            self._warn_of_rounding()
         original, has_own_alpha = self._original(shown.pts), picture.shape[2] == 4
         opaque = replace(original, pixels=original.pixels[..., :3]) if self.plan.has_alpha and not has_own_alpha else original
         edited = NativeImage(opaque.edited(shown.pixels, picture), self._own)
@@ -225,6 +230,11 @@ class Result:
         warning = "where the picture changes, highlights above white and colors outside sRGB are clipped"
         if not self._own.is_plain and warning not in self._warned and loses_excess(original, result, highest):
             self._warn(warning)
+
+    def _warn_of_rounding(self) -> None:
+        """Say that a deep file gets pixels that were made with 8 bits, since smooth gradients may then show bands."""
+        if self.plan.color.bits > 8:
+            self._warn(f"new and changed pixels have only the precision of 8 bits, the source {self._own.bits}")
 
     def _warn_of_alpha(self) -> None:
         steps = [] if ALPHA in self._keep else ["add `keep` alpha"]

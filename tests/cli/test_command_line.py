@@ -115,6 +115,7 @@ def test_no_command_shows_the_list_and_is_wrong_usage(capsys: pytest.CaptureFixt
             "error: No such option '--foldr'. Did you mean '--folder'?\nhint: 'vidgen doctor --help' shows the usage\n",
         ),
         ("train x.yaml --steps 0", "error: Invalid value for '--steps': 0 is not in the range x>=1.\n"),
+        ("train x.mp4 --upscale 1.5", "error: Invalid value for '--upscale': '1.5' is not a whole number.\n"),
         ("train x.yaml --time-limit 5", "error: '5' is not a duration\nhint: write it like 90s, 5m, 1h30m or 0.5h\n"),
         ("condition a.mp4 --to edges", "error: Missing option '-o' / '--out'.\n"),
         ("translate model -o out", "error: no input given\nhint: add a clip or a list of clips\n"),

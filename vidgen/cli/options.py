@@ -46,6 +46,14 @@ class Count(click.IntRange):
 
     name = "n"
 
+    def convert(self, value: Any, parameter: click.Parameter | None, context: click.Context | None) -> int:
+        """Parse the number. Click's own message would call it by its name in the help."""
+        try:
+            number = int(value)
+        except ValueError:
+            self.fail(f"{value!r} is not a whole number.", parameter, context)
+        return int(super().convert(number, parameter, context))
+
 
 class Number(click.FloatRange):
     """A finite number within limits; click accepts nan and infinities if a side is open."""

@@ -150,6 +150,12 @@ class TestTrainedModel:
         assert (graph.choice.backend, graph.backend.card.output.at((10, 20))) == ("onnxruntime", (1, 3, 30, 60))
         assert error(graph.translate(self.small), list(vidgen.load(result["run"], precision="fp32").translate(self.small))) < 0.5
 
+    def test_it_is_no_start_for_pairs_of_one_size_unless_they_are_reduced(self, result, tmp_path):
+        pairs, options = write_pairs(tmp_path / "pairs", LARGE // 2, LARGE), {"init": Path(result["run"]), "dry_run": True}
+        with pytest.raises(ConfigError, match=r"enlarges 3 times, but the pairs .* have one size"):
+            vidgen.train(pairs, tmp_path / "run", **options)
+        vidgen.train(pairs, tmp_path / "run", sets=SMALL, upscale=3, **options)
+
     def test_the_model_must_have_the_ratio_of_the_data(self, tmp_path):
         clip = write_frames(tmp_path / "clip", LARGE)
         with pytest.raises(ConfigError, match="ratio of 2, but this model draws at a ratio of 3"):

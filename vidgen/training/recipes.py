@@ -244,6 +244,7 @@ def recipe_for(
     if found.is_paired:
         if found.data.upscale > 1:
             return _for_upscaling(found, texture, initial)
+        _check_keeps_size(found, initial)
         configuration = OF_TEXTURED_PAIRS if texture else _for_own_generator(sets) if initial is None else own.get("pairs")
         if configuration is not None:
             return _for_pairs(found, configuration)
@@ -255,6 +256,14 @@ def recipe_for(
         recipe = _for_streets(found, OF_STREETS if configuration == OF_RETOUCHING else configuration)
         return recipe.with_retouching() if configuration == OF_RETOUCHING else recipe
     return _for_clips(found, _general_configuration(found, initial))
+
+
+def _check_keeps_size(found: Survey, initial: ModelConfig | None) -> None:
+    if initial is not None and (factor := initial.result_scale()) > 1:
+        raise ConfigError(
+            f"`init`: this model enlarges {factor} times, but the pairs of {paths.display(found.path)} have one size",
+            hint=f"to learn from reduced copies of their inputs, add `upscale` {factor}",
+        )
 
 
 def _check_texture(found: Survey, texture: bool, *, is_paired: bool) -> None:
@@ -382,6 +391,8 @@ def _for_upscaling(found: Survey, texture: bool, initial: ModelConfig | None) ->
 def _described_change(data: DataSettings) -> str:
     if data.upscale == 1:
         return f"translates {describe_pair(data)}"
+    if data.condition.pictures == (data.target,):
+        return f"enlarges {data.upscale} times, and learns that from reduced copies"
     change = f"translates {describe_pair(data)}, and enlarges {data.upscale} times"
     return f"{change}; its inputs are reduced copies" if data.reduces_inputs else change
 

@@ -45,9 +45,9 @@ class PairedClips(Clips):
         paired = settings.paired_video
         assert paired is not None
         self.working_space, max_frames = WorkingSpace(), settings.max_kept_frames
-        if paired.reads_depth and are_deep(sequences):
-            max_frames = max_frames and max(1, max_frames // 2)
         if paired.reads_depth:
+            if max_frames is not None and are_deep(sequences):
+                max_frames = max(1, max_frames // 2)  # each takes twice the memory
             sequences, self.working_space = in_working_space(sequences)
         if max_frames is not None:
             sequences = _in_memory(sequences, max_frames)

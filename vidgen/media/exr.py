@@ -41,8 +41,7 @@ def encode(pixels: np.ndarray, color: Color, original: Path | None = None) -> by
     dtype = np.float16 if color.bits <= (16 if color.is_float else _HALF_BITS) else np.float32
     most = float(np.finfo(dtype).max)
     channels = {"RGBA" if alpha.size else "RGB": np.ascontiguousarray(np.dstack([light, alpha]).clip(-most, most), dtype)}
-    is_of_exr = original is not None and original.suffix.lower() == SUFFIX
-    header = _kept(_headers(original)[0]) if original is not None and is_of_exr else {}
+    header = _kept(_headers(original)[0]) if original is not None and original.suffix.lower() == SUFFIX else {}
     content = io.BytesIO()
     OpenEXR.File({**header, "type": OpenEXR.scanlineimage, "compression": OpenEXR.ZIP_COMPRESSION}, channels).write(content)
     return content.getvalue()

@@ -29,11 +29,11 @@ from vidgen.media.video import FrameKind
 
 log = logging.getLogger(__name__)
 
-_NUM_NEIGHBORS = 3
-
 FOLDER_FRAME_RATE = Fraction(25)
 """Default frames per second for folders of images."""
 _NUM_SAMPLED_FOR_ALPHA = 32
+_NUM_NEIGHBORS = 3
+"""So many pairs of neighboring images tell stills from frames."""
 
 
 @dataclass(frozen=True)

@@ -16,6 +16,7 @@ import vidgen
 from tests import chromium
 from tests.conftest import REPOSITORY
 from vidgen import cli, config
+from vidgen.commands import catalog
 
 
 @pytest.fixture(scope="session")
@@ -76,6 +77,10 @@ def test_pages_fit_the_screen_and_ask_only_their_own_folder(site: Path, tmp_path
 def test_the_page_of_commands_lists_them_without_the_site() -> None:
     rows = re.findall(r"(?m)\| `([\w-]+)` \| (.*) \|$", (REPOSITORY / "docs" / "commands.md").read_text(encoding="utf-8"))
     assert dict(rows) == {words[0]: command.get_short_help_str(200) for words, command in commands(cli.cli) if len(words) == 1}
+
+
+def test_every_translator_has_a_description_for_the_list_of_models() -> None:
+    assert [name for name, translator in catalog.translators().items() if not translator["about"]] == []
 
 
 def test_the_changelog_has_the_version_of_the_package_on_top() -> None:

@@ -1,4 +1,4 @@
-"""A cascade of small diffusion models in space and time, trained on one clip.
+"""Diffusion for a clip: a cascade of small diffusion models in space and time, trained on one clip.
 
 A band x and noise n are mixed as cos(a) x + sin(a) n, and a denoiser predicts the derivative of this mix by the angle a. Sampling
 follows it from a = pi/2 to 0.

@@ -151,6 +151,15 @@ def test_what_is_uncovered_continues_slanted_stripes_also_beyond_the_edge():
     assert errors[:, 245:].mean() < 20  # a mirror image is off by 80
 
 
+def test_what_is_uncovered_takes_on_a_color_beside_it_that_no_patch_has():
+    subject = box((40, 160), (90, 150))
+    wall = PHOTO // 8 + 200
+    wall[grown(subject, 12)] -= 150  # too narrow to hold a patch
+    plate = textured_plate(np.where(subject[..., None], np.uint8(0), wall), subject, (0, 0, 0, 0))
+    uncovered = grown(subject, -4) & ~grown(subject, -12)
+    assert cv2.absdiff(plate, wall)[uncovered].mean() < 60  # patches alone are off by 135
+
+
 def test_a_beak_that_the_outline_lacks_stays_on_the_bird():
     beak = box((60, 66), (150, 160))
     photo = np.where((SUBJECT | beak)[..., None], np.uint8(20), PHOTO // 8 + 180)

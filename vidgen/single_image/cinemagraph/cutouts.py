@@ -30,6 +30,10 @@ _STRIP_EXTENTS = 0.015
 """So much of the background beside a thing is mirrored; farther away, it may be something else."""
 _SEAM_EXTENTS = (0.008, 0.018)
 """Between these depths in a hole, mirror images give way to patches."""
+_TEXTURE_EXTENTS = 0.02
+"""Patches give the detail that a blur of this sigma removes."""
+_COLOR_CELLS = 128
+"""The colors that remain are found on this grid."""
 _LEFTOVER_CELLS, _MIN_LEFTOVER_CELLS = 240, 6
 _LEFTOVER_EXTENTS = 0.035
 """A part that an outline lacks is looked for within this distance."""
@@ -126,8 +130,9 @@ def plate_behind(photo: np.ndarray, mask: np.ndarray, rim_extents: float = _RIM_
 def textured_plate(photo: np.ndarray, hole: np.ndarray, borders: tuple[int, int, int, int]) -> np.ndarray:
     """The photo with a hole filled, and continued by (top, bottom, left, right) pixels beyond its edges; uint8 [h,w,3].
 
-    This is for a camera, which uncovers more than a strip, where mirror images would repeat. They only hide the seam; farther in,
-    the background is filled with patches of itself.
+    This is for a camera, which uncovers more than a strip, where mirror images would repeat. They hide the seam; farther in, the
+    background is filled with patches of itself. A patch may come from a place of another color, which would show as a fringe
+    around the subject, so the patches give only the texture, and the coarse colors are interpolated.
     """
     extent_pixels = extent(hole.shape)
     mirrored = cv2.copyMakeBorder(plate_behind(photo, hole, rim_extents=0) if hole.any() else photo, *borders, cv2.BORDER_REFLECT)
@@ -136,7 +141,15 @@ def textured_plate(photo: np.ndarray, hole: np.ndarray, borders: tuple[int, int,
         return mirrored
     of_patches = np.interp(distance_to(~hole) / extent_pixels, _SEAM_EXTENTS, (0, 1)).astype(np.float32)
     is_clean = ~grown(hole, _RIM_EXTENTS * extent_pixels)  # of stray hairs, which would be copied all over
-    return over(mirrored, inpainted(mirrored, hole, is_clean), of_patches)
+    patches = _with_coarse_colors(inpainted(mirrored, hole, is_clean), interpolated(mirrored, ~hole))
+    return over(mirrored, patches, of_patches)
+
+
+def _with_coarse_colors(texture: np.ndarray, colors: np.ndarray) -> np.ndarray:
+    """Return the detail of one image, uint8 [H,W,3], on the coarse colors of another, float32 [H,W,3]."""
+    difference = resize_mask(colors - texture, grid_size(texture.shape, _COLOR_CELLS))
+    shift = resize_mask(smoothed(difference, _TEXTURE_EXTENTS), (texture.shape[0], texture.shape[1]))
+    return cv2.add(texture, shift, dtype=cv2.CV_8U)
 
 
 def _way_out(hole: np.ndarray) -> np.ndarray:

@@ -6,7 +6,8 @@ Motion is optical flow, chained from one of the loop's two most different frames
 
     moves        a tenth of the picture moves this far against the median motion, in percent of the width; 1.5 shows on a phone
     parallax     the same against the best shift and zoom, so that a plain zoom has none
-    3 times      the factor on the parallax at --motion 3; a star marks a photo for which the command names a limit
+    3 times      the factor on the parallax at --motion 3; a star marks a photo for which the command names a limit.
+                 It is too low if the flow loses a background that is plain, or that passes behind the subject
     lines        the ninth decile of how far straight edges sag, in pixels of a photo that is 500 pixels square
     face         how far the flow in the middle of a person or an animal departs from one shift, turn and scale, in the same unit
     correlation  of the horizontal flow of an orbit with MiDaS's disparity, if there is a NAME.depth.png beside the photo

@@ -69,6 +69,8 @@ def num_frames(found) -> int:
         ("noisy", "images"),
         ("images", "target"),
         ("images", "labels"),
+        ("images", "groundtruth"),
+        ("hazy_images", "clear"),
         ("low_light", "label"),
         ("input_frames", "gt_frames"),
     ],
@@ -230,6 +232,22 @@ def test_clips_that_are_no_pair_are_all_learned_from(files, doubt):
     assert num_frames(found) == sum(map(len, files.values())) == len(ClipDataset(ROOT, 1, flow=None))
     assert [doubt in each for each in found.doubts] == [True] * bool(doubt)
     assert check(ROOT)["faults"] == []
+
+
+@pytest.mark.mostly_long
+@pytest.mark.parametrize(
+    ("own", "other", "command"),
+    [
+        ("frames", "output", "data/frames --target data/output"),
+        ("images", "stylized", "data/images --target data/stylized"),
+        ("images", "blurred", "data/blurred --target data/images"),
+        ("frames", "frames_graded", "data/frames --target data/frames_graded"),
+    ],
+)
+def test_results_beside_a_data_set_do_not_make_it_a_pair(own, other, command):
+    found = surveyed({f"{own}/{{}}.png": COLOR, f"{other}/{{}}.png": graded(COLOR)})
+    assert (found.data.target, found.is_paired, found.other_inputs) == (own, False, (other,))
+    assert f"data/{other}: is not read in training; to learn from it: vidgen train {command}" in check(ROOT)["notes"]
 
 
 def test_drawings_need_no_edges_in_common():

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from vidgen.data.settings import DataSettings
+from vidgen.data.survey.names import Direction, direction_of
 from vidgen.media import paths
 from vidgen.system.platforms import quoted
 
@@ -61,4 +62,5 @@ def describe_pair(data: DataSettings, source: str | None = None) -> str:
 
 def describe_unread(data: DataSettings, folder: str) -> str:
     """Say that training passes over a folder of inputs, and how to change that."""
-    return f"{shown(data.root, folder)}: is not read in training; to learn from it: {pair_command(data.root, folder, data.target)}"
+    source, target, _ = direction_of(folder, data.target) or Direction(folder, data.target)
+    return f"{shown(data.root, folder)}: is not read in training; to learn from it: {pair_command(data.root, source, target)}"

@@ -34,6 +34,10 @@ _LEANINGS = {
 Words that may be either, such as original, color and rain, are left out."""
 _ROLES_OF_INPUTS = frozenset({"input", "inputs", "source", "src"})
 _ROLES_OF_TARGETS = frozenset({"target", "targets", "output", "outputs", *GROUND_TRUTH})
+_PAIRING_WORDS = frozenset(
+    {*_ROLES_OF_INPUTS, "a", "before", "lq", "lr", "noisy", "gray", "grey", "target", "targets", *GROUND_TRUTH}
+)
+"""They make a folder the partner of one like `images`. One named `output` or `blurred` may as well hold what was made of it."""
 _LETTERS = re.compile(r"[^\W\d_]+")
 _LEAST_PAIRED_SHARE = 0.8
 
@@ -63,6 +67,12 @@ class Direction(NamedTuple):
     def is_version(self) -> bool:
         """Whether one name only adds words to the other, as `walk_final` does to `walk`."""
         return not (own_words(self.source, self.target) and own_words(self.target, self.source))
+
+    def only_lies_beside(self, data_set: str) -> bool:
+        """Whether one side is a data set such as `images`, and no word makes it part of a pair."""
+        if data_set not in (self.source, self.target):
+            return False
+        return (_PAIRING_WORDS | _words(data_set)).isdisjoint(self.words)
 
     @property
     def is_declared(self) -> bool:

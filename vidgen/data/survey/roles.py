@@ -174,7 +174,10 @@ def _named_directions(pictures: Sequence[str]) -> list[Direction]:
     """Return the directions that names give. A folder `labels` is only among the pictures if it holds the targets."""
     labels = [name for name in pictures if kind_by_name(name) == "labels"]
     into_labels = [Direction(other, name, ("label",)) for name in labels for other in pictures if other != name]
-    return directions_among(pictures) or into_labels
+    named = directions_among(pictures)
+    if _is_data_set(pictures[:1]):
+        named = [direction for direction in named if not direction.only_lies_beside(pictures[0])]
+    return named or into_labels
 
 
 def _is_data_set(pictures: Sequence[str]) -> bool:

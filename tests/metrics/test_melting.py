@@ -12,6 +12,7 @@ import skimage.data
 from tests.evaluation.test_findings import inspect, pan
 from tests.metrics.test_packaging import saved
 from tools.benchmarks import corrupt
+from vidgen.errors import ConfigError
 from vidgen.evaluation import answer
 from vidgen.evaluation.melts import melt_findings
 from vidgen.media.frames import open_source
@@ -114,3 +115,18 @@ def test_a_small_object_that_turns_into_another_is_found_and_shown(real_weights,
 
     assert "melting" not in inspect(video, source=video).list_findings()
     assert inspect(face_becomes_cup(at=0)).findings == []
+
+
+@pytest.mark.long
+def test_only_a_gate_of_its_own_fails_on_melting(real_weights, caplog) -> None:
+    """Real footage gets false alarms, and must pass the gate that it passed before melting was looked for."""
+    report = inspect(face_becomes_cup(), fail_on_findings=True, consistency=True)
+    assert "melting" in report.list_findings()
+    assert "melting" not in " ".join(report.faults)
+    assert "add `fail_on_melting`" in caplog.text
+    assert inspect(face_becomes_cup(), fail_on_melting=True).faults == ["found moderate melting object"]
+
+
+def test_the_gate_for_melting_cannot_pass_without_its_network() -> None:
+    with pytest.raises(ConfigError, match="`fail_on_melting`: needs DINOv2"):
+        inspect(pan(2), fail_on_melting=True, consistency=False)

@@ -18,7 +18,7 @@ _GROUPS: Mapping[str, Mapping[str, str]] = {
     },
     "evaluate": {
         USUAL_HEADING: "open table consistency rank_by source target fast csv fail_if fail_on_findings out overwrite",
-        "Other metrics": "protocol metrics list_metrics identity reference_set styles pretrained strict",
+        "Other metrics": "protocol metrics list_metrics identity reference_set styles pretrained strict fail_on_melting",
         "Optical flow": "flow flow_weights flow_from strides cache no_cache",
         "Segmentation": "instances annotations label_maps label_encoding segmenter segmenter_range segmenter_classes",
     },

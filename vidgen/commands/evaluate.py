@@ -105,7 +105,9 @@ class Evaluate(ClipTask):
     identity: bool = False
     """Also check that the subject stays the same; downloads DINOv2 once."""
     fail_on_findings: bool = False
-    """Exit with code 4 if there is a finding, or the video cannot be judged."""
+    """Exit with code 4 if there is a finding other than melting, or the video cannot be judged."""
+    fail_on_melting: bool = False
+    """Exit with code 4 if an object melts, or the video cannot be judged; downloads DINOv2 once."""
     reference_set: Annotated[Source | None, Option("FOLDER")] = None
     """Unpaired real images or videos."""
     styles: Annotated[Source | None, Option("FOLDER")] = None
@@ -351,6 +353,7 @@ class Evaluate(ClipTask):
             "consistency": self.consistency,
             "identity": self.identity,
             "fail_on_findings": self.fail_on_findings,
+            "fail_on_melting": self.fail_on_melting,
         }
 
     def _present(self, rows: Mapping[str, Report], cards: Mapping[str, Report], left_out: Sequence[str] = ()) -> None:

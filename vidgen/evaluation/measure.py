@@ -30,6 +30,7 @@ from vidgen.evaluation.catalog import list_metrics as list_metrics
 from vidgen.evaluation.compare import compare_reports, rank
 from vidgen.evaluation.findings import Finder
 from vidgen.evaluation.inputs import FramesLike, Inputs, is_set, name_of, open_set, pixels_of, place_of, resampled
+from vidgen.evaluation.kinds import MELTING
 from vidgen.evaluation.look import LOOK_METRICS, LookMeter
 from vidgen.evaluation.networks import WeightsFile, at_hand, load_networks, missing_weights
 from vidgen.evaluation.options import DEFAULT_CACHE as DEFAULT_CACHE
@@ -107,6 +108,7 @@ def evaluate(
     findings: bool | None = None,
     identity: bool = False,
     fail_on_findings: bool = False,
+    fail_on_melting: bool = False,
     consistency: bool | None = None,
     compare_fps: Fraction | float | None = None,
     instances: FramesLike | None = None,
@@ -152,7 +154,8 @@ def evaluate(
         fail_if: conditions for which `Report.enforce` fails, such as "steadiness<80" or "warp_error@1>0.02".
         findings: whether to measure the steadiness and look for faults; by default, unless `metrics` are chosen by name.
         identity: also check that the subject stays the same. This downloads DINOv2 once.
-        fail_on_findings: let `Report.enforce` fail if there is a finding, or if the video cannot be judged.
+        fail_on_findings: let `Report.enforce` fail if there is a finding other than melting, or if the video cannot be judged.
+        fail_on_melting: the same for objects that melt, which real footage can seem to have too. This downloads DINOv2 once.
         consistency: whether to measure if things stay themselves, and to look for objects that melt. True downloads DINOv2
             once, and so does a condition on it in `fail_if`. By default, it is on if DINOv2 is on this machine.
         compare_fps: measure the steadiness of a faster video at this frame rate too, and count the worse value. By default,
@@ -186,11 +189,7 @@ def evaluate(
     others = {name: evaluator.measure(other, reference) for name, other in (options.compare or {}).items()}
     scores = report.all_scores()
     missed = {gate: reason for gate in gates if (reason := gate.fault(scores))}
-    faults = list(missed.values())
-    if options.fail_on_findings and report.findings:
-        faults.append(f"found {report.list_findings()}")
-    elif options.fail_on_findings and not report.is_judged:
-        faults.append("its steadiness could not be judged")
+    faults = [*missed.values(), *_faults_of_findings(report, options)]
     # Without a reference, videos of other lengths are only ranked; their frames cannot be paired.
     paired = {name: other for name, other in others.items() if options.references or _num_frames(other) == _num_frames(report)}
     return report.compared_with(
@@ -200,6 +199,18 @@ def evaluate(
         comparisons={name: compare_reports(report, other, evaluator.summarize) for name, other in paired.items()},
         ranking=rank({name_of(result): report, **others}) if others else None,
     )
+
+
+def _faults_of_findings(report: Report, options: Options) -> list[str]:
+    """Return why `fail_on_findings` or `fail_on_melting` fails a video."""
+    if not (options.fail_on_findings or options.fail_on_melting):
+        return []
+    if not options.fail_on_melting and any(each.kind == MELTING for each in report.findings):
+        log.warning("a melting object does not count for `fail_on_findings`; to fail on it, add `fail_on_melting`")
+    failing = [each for each in report.findings if (options.fail_on_melting if each.kind == MELTING else options.fail_on_findings)]
+    if failing:
+        return [f"found {report.model_copy(update={'findings': failing}).list_findings()}"]
+    return [] if report.is_judged else ["its steadiness could not be judged"]
 
 
 def _num_frames(report: Report) -> int:

@@ -57,6 +57,7 @@ class Options:
     findings: bool | None = None
     identity: bool = False
     fail_on_findings: bool = False
+    fail_on_melting: bool = False
     consistency: bool | None = None
     compare_fps: Fraction | float | None = None
     instances: FramesLike | None = None
@@ -81,6 +82,8 @@ class Options:
             raise ConfigError(f"`formula` {self.formula!r}: expected {' or '.join(map(str, FORMULA_SETS))}")
         if self.consistency is False and self._gates(CONSISTENCY):
             raise ConfigError("`fail_if`: has a condition on the consistency, which is turned off")
+        if self.consistency is False and self.fail_on_melting:
+            raise ConfigError("`fail_on_melting`: needs DINOv2, which is turned off with the consistency")
 
     @property
     def paper(self) -> Protocol | None:
@@ -125,7 +128,7 @@ class Options:
     @property
     def asks_for_consistency(self) -> bool:
         """Whether the consistency is wanted even if DINOv2 must be downloaded."""
-        return bool(self.consistency) or self._gates(CONSISTENCY)
+        return bool(self.consistency) or self.fail_on_melting or self._gates(CONSISTENCY)
 
     @property
     def frame_rate(self) -> Fraction | None:
@@ -146,7 +149,7 @@ class Options:
     def inspects(self) -> bool:
         """Whether to look for findings."""
         is_wanted = self.metrics in ("default", "all") if self.findings is None else self.findings
-        is_needed = self.identity or self.has_instances or self.fail_on_findings or bool(self.consistency)
+        is_needed = self.identity or self.has_instances or self.fail_on_findings or self.asks_for_consistency
         return is_wanted or is_needed or self._gates(*INSPECTED_SCORES)
 
     @property

@@ -79,14 +79,22 @@ def test_an_unknown_key_beside_the_new_kind_is_still_an_error(tmp_path: Path) ->
 
 
 def test_a_section_whose_keys_are_commented_out_changes_nothing(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
-    text = "extends: vid2vid/one_clip\nmodel:\n  features:\n    # gan_weight: 1\n  generator:\ntrain:\n  # seed: 1\n"
+    text = "extends: vid2vid/one_clip\nmodel:\n  features:\n    # gan_weight: 1\ntrain:\n\n# for later\n#  seed: 1\n"
     assert load_run_config(write(tmp_path / "mine.yaml", text), []) == load_run_config(Path("vid2vid/one_clip"), [])
     (warning,) = caplog.messages
     assert "mine.yaml:3:3: model.features: is empty, so its inherited values hold" in warning
 
 
+def test_a_key_without_anything_is_null_as_programs_write_it(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    text = "extends: vid2vid/one_clip\nmodel:\n  features:\n\n# The data\ndata: {root: a}\n"
+    assert load_run_config(write(tmp_path / "mine.yaml", text), []).model.features is None
+    assert "model.features: is empty, so this section is turned off" in caplog.text
+    with pytest.raises(ConfigError, match="train: expected a section"):
+        load_run_config(write(tmp_path / "mine.yaml", "extends: vid2vid/one_clip\ntrain:\n"), [])
+
+
 def test_an_empty_section_without_a_base_is_not_turned_off_silently(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
-    text = "model:\n  kind: vid2vid\n  features:\n    # gan_weight: 1\n  losses:\ndata: {root: a}\n"
+    text = "model:\n  kind: vid2vid\n  features:\n    # gan_weight: 1\n  losses:\n    # l1_weight: 1\ndata: {root: a}\n"
     assert load_run_config(write(tmp_path / "mine.yaml", text), []).model.features is None
     (warning,) = caplog.messages
     assert "model.features: is empty, so this section is turned off" in warning

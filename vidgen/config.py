@@ -8,6 +8,7 @@ duplicate keys, anchors, aliases, tags, several documents, infinities, huge or d
 from __future__ import annotations
 
 import difflib
+import itertools
 import json
 import logging
 import math
@@ -31,6 +32,7 @@ log = logging.getLogger(__name__)
 MAX_BYTES = 1 << 20
 MAX_DEPTH = 32
 MAX_FAULTS = 20
+_COMMENTED_KEY = re.compile(r"#[#\s]*\w+:")
 DISCRIMINATOR = "kind"
 """The key that selects one of several types for a section."""
 EXTENDS = "extends"
@@ -93,6 +95,7 @@ class Document:
         texts: original text by path, for unquoted values that were not read as text.
         faults: YAML errors by path, which are ignored if the key expects text.
         of_other_kinds: origins of the keys that were written for another `kind` than their section has now.
+        commented_out: origins of the keys without a value, below which a key is commented out.
     """
 
     data: dict[str, Any]
@@ -102,6 +105,7 @@ class Document:
     texts: dict[Key, str] = field(default_factory=dict)
     faults: dict[Key, ConfigError] = field(default_factory=dict)
     of_other_kinds: set[Origin] = field(default_factory=set)
+    commented_out: set[Origin] = field(default_factory=set)
 
     def origin(self, key: Key, *, of_key: bool = False) -> Origin:
         """The origin of `key`, or of the nearest enclosing part."""
@@ -307,6 +311,7 @@ def _read_with_bases(path: Path, extending: tuple[Path, ...]) -> Document:
         raise ConfigError(f"{where}: more than {MAX_DEPTH} files extend one another")
     inherited = _read_with_bases(base, chain)
     document.of_other_kinds.update(inherited.of_other_kinds)
+    document.commented_out.update(inherited.commented_out)
     _inherit(document, inherited, ())
     return document
 
@@ -334,7 +339,7 @@ def _inherit(document: Document, base: Document, section: Key) -> None:
         document.of_other_kinds.update(_written_within(base, section))
     for name, value in inherited.items():
         key = (*section, name)
-        if isinstance(value, dict) and _is_left_empty(document, key):
+        if isinstance(value, dict) and document.keys.get(key) in document.commented_out:
             own[name] = {}
         if name not in own:
             own[name] = value
@@ -368,16 +373,17 @@ def _is_left_empty(document: Document, key: Key) -> bool:
 
 
 def _settle_empty_sections(document: Document, schema: type[pydantic.BaseModel]) -> None:
-    """Give a required section that was left empty its defaults. For an optional one, say what became of it."""
+    """Give a required section whose keys are commented out its defaults. Say what became of an empty optional one."""
     for key in [key for key in document.texts if _is_left_empty(document, key)]:
         kinds = list(_kinds_of(document, schema, key))
         if not any(isinstance(kind, type) and issubclass(kind, pydantic.BaseModel) for kind in kinds):
             continue
         section, where = _value(document.data, key), f"{document.origin(key, of_key=True)}: {_dotted(key)}"
         if type(None) not in kinds:
-            _value(document.data, key[:-1])[key[-1]] = section or {}
+            if section is None and document.keys[key] in document.commented_out:
+                _value(document.data, key[:-1])[key[-1]] = {}
         elif section is None:
-            log.warning("%s: is empty, so this section is turned off; write {} for its defaults, or null to confirm", where)
+            log.warning("%s: is empty, so this section is turned off; write {} to have it, or null to confirm", where)
         else:
             log.warning("%s: is empty, so its inherited values hold; write null to turn it off, or {} to confirm", where)
 
@@ -430,7 +436,18 @@ class _Reader:
             data = {}
         if not isinstance(data, dict):
             raise ConfigError(f"{self.source}: expected `key: value` lines, got {_show(data)}")
-        return Document(data, self.source, self.keys, self.values, self.texts)
+        return Document(data, self.source, self.keys, self.values, self.texts, commented_out=self._commented_out())
+
+    def _commented_out(self) -> set[Origin]:
+        """Find the sections whose keys are commented out. Any other key without a value is null, as some programs write it."""
+        lines = self.text.splitlines()
+
+        def comments_below(place: Origin) -> Iterator[str]:
+            below = (lines[index].strip() for index in range(place.line, len(lines)))
+            return itertools.takewhile(lambda line: not line or line.startswith("#"), below)
+
+        empty = (place for key, place in self.keys.items() if self.texts.get(key) == "")
+        return {place for place in empty if any(map(_COMMENTED_KEY.match, comments_below(place)))}
 
     def value(self) -> Any:
         """The single value in the text, or None."""

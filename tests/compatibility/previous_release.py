@@ -5,7 +5,8 @@
 
 The release is unpacked from git, and its packages are replaced by those of the working tree. Further arguments go to pytest, and
 paths among them replace the default ones. What fails is run again with the release's own code, and counts only if it passes there.
-Exits with 1 if anything does. Each such test shows a break, a corrected result, or a use of internals: read it to tell which.
+Each such test shows a break, a corrected result, or a use of internals. Mend a break, and list any other test with its reason in
+`intended_changes.toml`. The exit code is 1 while a failure is not listed.
 
 Internal names may move. A test that uses one that is gone is skipped, and the name is listed.
 """
@@ -21,7 +22,9 @@ import subprocess
 import sys
 import tarfile
 import tempfile
-from collections.abc import Sequence
+import tomllib
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -31,10 +34,11 @@ PRODUCT = ("vidgen", "flow", "configs")
 USES = ("tests/project/test_examples.py", "tests/cli", "tests/commands", "tests/nn")
 """The tests that run the help's examples, the manual's commands, the scripts in examples/, the commands, and `vidgen.nn`."""
 _PLUGIN = Path(__file__).with_name("previous_release_plugin.py")
+_INTENDED = Path(__file__).with_name("intended_changes.toml")
 
 
 def main() -> int:
-    """Run the tests, and list those that only the present code fails."""
+    """Run the tests, and give the verdict."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter, allow_abbrev=False)
     parser.add_argument("--release", default=PREVIOUS_RELEASE, help="its commit")
     options, arguments = parser.parse_known_args()
@@ -53,14 +57,31 @@ def main() -> int:
         if now["failed"]:
             print(f"running what failed with the code of {options.release}", flush=True)
         then = run_tests(release, ["--tb=no", *now["failed"]]) if now["failed"] else now
+    return verdict(options.release, now, then, intended_changes(options.release))
 
+
+def intended_changes(release: str) -> dict[str, str]:
+    """Return the reason for each test of a release that fails on purpose."""
+    changes = tomllib.loads(_INTENDED.read_text(encoding="utf-8")).get(release, [])
+    return {test: change["reason"] for change in changes for test in change["tests"]}
+
+
+def verdict(release: str, now: Mapping[str, Any], then: Mapping[str, Any], intended: Mapping[str, str]) -> int:
+    """Print the outcomes with the present code, given those with the release's own. Return the exit code."""
     failing_there = {test for test in now["failed"] if test in then["failed"] or not _has_passed(test, then["passed"])}
-    broken = {test: reason for test, reason in now["failed"].items() if test not in failing_there}
-    print(f"\n{len(now['passed'])} tests of {options.release} pass with the present code.")
+    reasons = {test: intended.get(test) or intended.get(test.partition("[")[0]) for test in now["failed"].keys() - failing_there}
+    unexplained = sorted(test for test, reason in reasons.items() if reason is None)
+
     _print_list("Do not pass with its own code either", sorted(failing_there))
-    _print_list("Skipped, since they use a name that is gone", [f"{test}: {name}" for test, name in now["skipped"].items()])
-    _print_list("Fail only with the present code", [f"{test}: {reason}" for test, reason in broken.items()])
-    return 1 if broken else 0
+    _print_list("Skipped, since they use a name that is gone", _counted(now["skipped"].values()))
+    _print_list("Fail on purpose", _counted(filter(None, reasons.values())))
+    _print_list("Fail only with the present code", [f"{test}: {now['failed'][test]}" for test in unexplained])
+    print(f"\n{len(now['passed'])} tests of {release} pass with the present code.", end=" ")
+    if unexplained:
+        print(f"{len(unexplained)} may show a break: mend them, or give the reason in {_INTENDED.relative_to(REPOSITORY)}.")
+    else:
+        print("No break was found.")
+    return 1 if unexplained else 0
 
 
 def unpack(commit: str, folder: Path) -> None:
@@ -101,9 +122,13 @@ def _has_passed(test: str, passed: Sequence[str]) -> bool:
     return any(other == test or other.startswith(f"{test}::") for other in passed)
 
 
+def _counted(reasons: Iterable[str]) -> list[str]:
+    return [f"{count} test{'s' * (count > 1)}: {reason}" for reason, count in Counter(reasons).most_common()]
+
+
 def _print_list(title: str, lines: Sequence[str]) -> None:
     if lines:
-        print(f"\n{title} ({len(lines)}):", *lines, sep="\n  ")
+        print(f"\n{title}:", *lines, sep="\n  ")
 
 
 if __name__ == "__main__":

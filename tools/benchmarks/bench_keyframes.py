@@ -34,12 +34,15 @@ def relit(frames: np.ndarray) -> np.ndarray:
     return (255 * light * (frames / 255) ** _GAMMAS).round().clip(0, 255).astype(np.uint8)
 
 
-def run_method(folder: Path, method: str) -> float:
-    """Run the command unless its result exists, and return its CPU seconds."""
-    record = folder / f"{method}-seconds.txt"
+def timed_keyframes(folder: Path, name: str, *options: str, checkout: Path | None = None) -> float:
+    """Run the command on a folder's `input` and `keys` unless the result of this name exists, and return its CPU seconds."""
+    folder = folder.resolve()
+    record = folder / f"{name}-seconds.txt"
     if not record.exists():
         before = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
-        vidgen("keyframes", folder / "input", folder / "keys", "--method", method, "-o", f"{folder / method}/", "--overwrite")
+        vidgen(
+            "keyframes", folder / "input", folder / "keys", *options, "-o", f"{folder / name}/", "--overwrite", checkout=checkout
+        )
         record.write_text(str(sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before))
     return float(record.read_text())
 
@@ -51,7 +54,7 @@ def measure_task(folder: Path, inputs: np.ndarray, targets: np.ndarray, methods:
         write_png(folder / f"keys/{index:04d}.png", targets[index])
     results = {}
     for method in methods:
-        seconds = run_method(folder, method)
+        seconds = timed_keyframes(folder, method, "--method", method)
         results[method] = read_frames(folder / method)
         alone = np.stack(list(Model.load(folder / f"{method}.look.safetensors", threads=1).translate(inputs)))
         cells = [f"{each.psnr:.1f}; {each.flicker:.2f}" for each in (score(results[method], targets), score(alone, targets))]

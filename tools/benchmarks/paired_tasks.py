@@ -43,9 +43,10 @@ _RATE_FACTOR = 40
 _DRIVE_SECONDS = 4
 
 
-def vidgen(*arguments: str | Path) -> None:
-    """Run a command on one thread."""
-    subprocess.run([sys.executable, "-m", "vidgen", *map(str, arguments), "--threads", "1", "--quiet"], check=True)
+def vidgen(*arguments: str | Path, checkout: Path | None = None) -> None:
+    """Run a command on one thread. In another checkout, its paths must be absolute."""
+    command = [sys.executable, "-m", "vidgen", *map(str, arguments), "--threads", "1", "--quiet"]
+    subprocess.run(command, check=True, cwd=checkout, stdout=subprocess.DEVNULL)
 
 
 def read_frames(where: Path) -> np.ndarray:
@@ -147,11 +148,16 @@ def score(results: np.ndarray, targets: np.ndarray) -> Scores:
     errors = results.astype(np.float32) - targets
     changes, uncovered = [], []
     for index in range(1, len(targets)):
-        flow = motion.fine_flow(targets[index], targets[index - 1])
-        is_matched = motion.confidence(flow, motion.fine_flow(targets[index - 1], targets[index])) > 0.5
+        flow, is_matched = matched_flow(targets[index], targets[index - 1])
         changes.append(np.abs(errors[index] - motion.warp(errors[index - 1], flow))[is_matched])
         uncovered.append(errors[index][~is_matched])
     return Scores(_psnr(errors), float(np.concatenate(changes).mean()), _psnr(np.concatenate(uncovered)))
+
+
+def matched_flow(frame: np.ndarray, previous: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Return the flow into the previous frame, and where the flow back agrees with it."""
+    flow = motion.fine_flow(frame, previous)
+    return flow, motion.confidence(flow, motion.fine_flow(previous, frame)) > 0.5
 
 
 def _psnr(errors: np.ndarray) -> float:

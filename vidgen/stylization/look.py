@@ -22,7 +22,8 @@ from vidgen.stylization.propagation import Draw
 if TYPE_CHECKING:
     from vidgen.training.recipes import Recipe
 
-_CONFIGURATION, NUM_STEPS = "pix2pix/keyframes", 800
+NUM_STEPS = 300
+_CONFIGURATION, _STEPS_OF_RECIPE = "pix2pix/keyframes", 800
 _MOST_PIXELS = 960 * 540
 """The network works on frames of at most this many pixels; strokes are carried at full size."""
 _SHIFTS = ((0, 0), (1, 3), (2, 1), (3, 2))
@@ -40,7 +41,7 @@ def learned_look(source: FrameSource, keys: Mapping[int, np.ndarray], *, steps: 
         for index, painting in keys.items():
             for role, pixels in (("frames", source.read(index, index + 1)[0].pixels), ("styled", painting[..., :3])):
                 write_png(Path(folder, role, f"{index}.png"), resize_image(pixels, size))
-        yield trained_in(folder, _CONFIGURATION, [f"train.stretch={steps / NUM_STEPS}"], crop=crop, seed=seed, **options)
+        yield trained_in(folder, _CONFIGURATION, [f"train.stretch={steps / _STEPS_OF_RECIPE}"], crop=crop, seed=seed, **options)
 
 
 def averaged_over_shifts(draw: Draw) -> Draw:

@@ -24,6 +24,13 @@ _SECONDS_TO_ARRIVE = 0.2
 """Seconds after which an exception that has not ended the work is considered lost."""
 
 
+class _CtrlC(KeyboardInterrupt):
+    """CPython marks a plain `KeyboardInterrupt` as unhandled when it leaves generated code, such as that of a dataclass.
+
+    `python -m` then ends by SIGINT, even if the exception is caught later. A subclass is not marked.
+    """
+
+
 class Interruptions:
     """Signals that have raised an exception, with recovery if it was lost."""
 
@@ -45,15 +52,13 @@ class Interruptions:
             sys.unraisablehook = tell
             for number, handler in handlers.items():
                 signal.signal(number, handler)
-            if self._raised is not None:
-                _mark_as_handled()
 
     def noticed_by(self, display: Display) -> Display:
         """Wrap a display so that work which still reports progress after an interruption is interrupted again."""
         return _Noticing(display, self._raise_again)
 
     def _interrupt(self, number: int, frame: FrameType | None) -> NoReturn:
-        self._raise(KeyboardInterrupt())
+        self._raise(_CtrlC())
 
     def _terminate(self, number: int, frame: FrameType | None) -> NoReturn:
         self._raise(SystemExit(Terminated.exit_code))
@@ -82,15 +87,6 @@ class _Noticing:
                 show(done)
 
             yield update
-
-
-def _mark_as_handled() -> None:
-    """Keep `python -m` from ending by SIGINT after a `KeyboardInterrupt` that was caught.
-
-    CPython counts one as unhandled as soon as it leaves the `exec` of a string, which every import of a dataclass runs. The next
-    such call clears that mark.
-    """
-    exec("")
 
 
 def _send_again_or_tell(tell: Callable[[Any], Any], ignored: Any) -> None:

@@ -44,6 +44,7 @@ def main() -> int:
     options, arguments = parser.parse_known_args()
     if not any(argument.startswith("tests") for argument in arguments):
         arguments += USES
+    intended = intended_changes(options.release)
 
     with tempfile.TemporaryDirectory(prefix="vidgen-release-") as folder:
         release, mixed = Path(folder, "release"), Path(folder, "mixed")
@@ -54,10 +55,11 @@ def main() -> int:
         now = run_tests(mixed, arguments)
         if not now["passed"] and not now["failed"]:
             sys.exit("no test ran")
-        if now["failed"]:
+        then = now
+        if unlisted := [test for test in now["failed"] if not _reason_for(test, intended)]:
             print(f"running what failed with the code of {options.release}", flush=True)
-        then = run_tests(release, ["--tb=no", *now["failed"]]) if now["failed"] else now
-    return verdict(options.release, now, then, intended_changes(options.release))
+            then = run_tests(release, ["--tb=no", *unlisted])
+    return verdict(options.release, now, then, intended)
 
 
 def intended_changes(release: str) -> dict[str, str]:
@@ -68,9 +70,10 @@ def intended_changes(release: str) -> dict[str, str]:
 
 def verdict(release: str, now: Mapping[str, Any], then: Mapping[str, Any], intended: Mapping[str, str]) -> int:
     """Print the outcomes with the present code, given those with the release's own. Return the exit code."""
-    failing_there = {test for test in now["failed"] if test in then["failed"] or not _has_passed(test, then["passed"])}
-    reasons = {test: intended.get(test) or intended.get(test.partition("[")[0]) for test in now["failed"].keys() - failing_there}
-    unexplained = sorted(test for test, reason in reasons.items() if reason is None)
+    reasons = {test: _reason_for(test, intended) for test in now["failed"]}
+    unlisted = {test for test, reason in reasons.items() if reason is None}
+    failing_there = {test for test in unlisted if test in then["failed"] or not _has_passed(test, then["passed"])}
+    unexplained = sorted(unlisted - failing_there)
 
     _print_list("Do not pass with its own code either", sorted(failing_there))
     _print_list("Skipped, since they use a name that is gone", _counted(now["skipped"].values()))
@@ -115,6 +118,10 @@ def run_tests(tree: Path, arguments: Sequence[str]) -> dict[str, Any]:
 def _environment(tree: Path) -> dict[str, str]:
     """Make the programs that tests start import from the tree too."""
     return os.environ | {"PYTHONPATH": str(tree)}
+
+
+def _reason_for(test: str, intended: Mapping[str, str]) -> str | None:
+    return intended.get(test) or intended.get(test.partition("[")[0])
 
 
 def _has_passed(test: str, passed: Sequence[str]) -> bool:

@@ -9,7 +9,7 @@ def outcomes(passed=(), failed=()) -> dict:
 
 def test_only_a_failure_without_a_reason_counts(capsys):
     failed = ["a.py::test_listed[1]", "a.py::test_listed[2]", "a.py::test_never_passed"]
-    then = outcomes(passed=[*failed[:2], "a.py::test_listed_not"], failed=failed[2:])
+    then = outcomes(passed=["a.py::test_listed_not"], failed=failed[2:])
     intended = {"a.py::test_listed": "it warns now"}
 
     assert verdict("0.1", outcomes(failed=failed), then, intended) == 0

@@ -85,10 +85,8 @@ class Props:
             mast, (x_m, up_m) = _mast(height_m, bend_m, turn, reach_m=random.uniform(0.3, 5), radius_m=radius_m)
             if has_light:
                 below_end_m = pose.place(np.array([[x_m, 0.5 - up_m, 0]]))[0]
-                yield (
-                    mast.at(pose),
-                    [Actor("traffic light", Rigid(actors.plate("traffic light", random)), Pose(below_end_m, pose.heading))],
-                )
+                light = Rigid(actors.plate("traffic light", random))
+                yield mast.at(pose), [Actor("traffic light", light, Pose(below_end_m, pose.heading))]
             else:
                 half_m = random.uniform(0.1, 0.45)
                 lamp = box("pole", (x_m - half_m, x_m + half_m), (up_m - half_m / 3, up_m + half_m / 3), (-0.15, 0.15))

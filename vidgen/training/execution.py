@@ -16,7 +16,7 @@ from vidgen.data.clips import Clips
 from vidgen.data.excerpts import footage_of
 from vidgen.data.paired_clips import PairedClips
 from vidgen.data.sequences import find_sequences, validation_of
-from vidgen.errors import CheckpointError, ConfigError, InputError, Unfinished
+from vidgen.errors import CheckpointError, ConfigError, InputError
 from vidgen.media import paths
 from vidgen.networks.references import KeptFootage
 from vidgen.progress import duration
@@ -221,8 +221,8 @@ def _train(driver: Driver, prepared: Prepared, control: Control) -> None:
         held_out = HeldOut(settings.data, clips, networks=trainer.networks, inputs=driver.card.inputs)
     samples = _sample_clips(settings, clips, trainer.translator)
     driver.train(groups_of, stop_after_seconds=stop_after_seconds, samples=samples, held_out=held_out)
-    if control.requeue and trainer.progress.step < trainer.total_steps and not parallel.is_started_by_torchrun():
-        raise Unfinished(f"saved after step {trainer.progress.step} of {trainer.total_steps}; run the same command to resume")
+    if control.requeue and not parallel.is_started_by_torchrun():
+        run.check_is_complete(trainer.progress.step, trainer.total_steps)
     driver.raise_if_signaled(f"resume with: vidgen train -o {quoted(driver.folder.path)} --resume")
 
 
@@ -252,7 +252,7 @@ def _compared(driver: Driver, clips: Clips) -> dict[str, Any]:
 
 def _ending(settings: RunSettings, trainer: Trainer, limit: TimeLimit | None) -> str:
     if trainer.progress.step < trainer.total_steps:
-        return "before its end, as requested; run the same command to resume"
+        return run.ENDED_EARLY
     was_shortened = limit is not None and settings.train.stretch < 1 and settings.train.max_steps is None
     if was_shortened and trainer.total_steps < _FEW_STEPS:
         return "too short to learn anything; start again with more time"

@@ -20,7 +20,7 @@ from typing import Any
 from vidgen import config, durable, translators
 from vidgen.data.clips import Clips
 from vidgen.durable.inputs import InputFiles
-from vidgen.errors import ConfigError, InputError, OutputError, printable
+from vidgen.errors import ConfigError, InputError, OutputError, Unfinished, printable
 from vidgen.media import paths
 from vidgen.media.label_names import lineage
 from vidgen.media.labels import LabelTable
@@ -125,6 +125,21 @@ def ending_in_time(settings: RunSettings, clips: Clips | None) -> RunSettings:
     planned = settings.with_train(max_steps=None)
     num_steps = sum(stage.num_steps for stage in stages(planned, clips))
     return settings if (settings.train.max_steps or math.inf) < num_steps else planned
+
+
+# -- the end ---------------------------------------------------------------------------------------------------------------
+
+ENDED_EARLY = "before its end, as requested; run the same command to resume"
+
+
+def check_is_complete(step: int, total: int) -> None:
+    """Tell a job scheduler that a run has to go on.
+
+    Raises:
+        Unfinished: it has steps left.
+    """
+    if step < total:
+        raise Unfinished(f"saved after step {step} of {total}; run the same command to resume")
 
 
 # -- the folder ----------------------------------------------------------------------------------------------------------

@@ -14,7 +14,7 @@ from typing import Any
 
 from vidgen.data.clips import Clips
 from vidgen.data.sequences import find_sequences, find_table
-from vidgen.errors import ConfigError, Terminated, TrainingError, Unfinished
+from vidgen.errors import ConfigError, Terminated, TrainingError
 from vidgen.system import cpus
 from vidgen.training import run
 from vidgen.training import settings as run_settings
@@ -125,7 +125,7 @@ def addresses_of(rendezvous: str) -> tuple[str, str]:
         raise ConfigError(f"`rendezvous` {rendezvous}: cannot be reached ({error}); expected HOST:PORT") from error
 
 
-def _ended(folder: Folder, requeue: bool) -> dict[str, Any]:
+def result_in(folder: Folder, requeue: bool) -> dict[str, Any]:
     """The result of a run with several processes, from its folder.
 
     Raises:
@@ -139,7 +139,7 @@ def _ended(folder: Folder, requeue: bool) -> dict[str, Any]:
     total = min(total, settings.train.max_steps or total)
     found = folder.newest_checkpoint()
     step = found.progress.step if found is not None else 0
-    if requeue and step < total:
-        raise Unfinished(f"saved after step {step} of {total}; run the same command to resume")
-    ended = "complete" if step >= total else "before its end, as requested; run the same command to resume"
+    if requeue:
+        run.check_is_complete(step, total)
+    ended = "complete" if step >= total else run.ENDED_EARLY
     return {"run": str(folder.path), "steps": step, "of_steps": total, "ended": ended}

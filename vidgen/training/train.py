@@ -26,7 +26,7 @@ from vidgen.training.preparation import prepare, problems
 from vidgen.training.recipes import Recipe
 from vidgen.training.run import Folder
 from vidgen.training.settings import RunSettings
-from vidgen.training.torchrun import _ended, run_under_torchrun
+from vidgen.training.torchrun import result_in, run_under_torchrun
 from vidgen.weights.model_file import read_card
 
 _RUNS = Path("runs")
@@ -110,7 +110,7 @@ def train(
     if devices * hosts > 1 and "RANK" not in os.environ and not dry_run:
         _check_before_processes(planned.settings, device, devices, hosts)
         run_under_torchrun(devices, hosts, rendezvous, restarts, threads, _patience_seconds(planned.settings, restarts))
-        return _ended(folder, requeue)
+        return result_in(folder, requeue)
 
     runtime = Runtime.choose(device, planned.settings.train.precision, threads)
     with preparing_within(started, time_limit_seconds):

@@ -148,7 +148,8 @@ def row(
         times.append(time.perf_counter() - began)
         cpu_times.append(time.process_time() - began_cpu)
     if loaded.facts.num_past_frames:  # published models amplify the rounding of an empty past
-        session.prime(inputs[0], list(pixels.quantize(probe_frames((height, width), loaded.facts.upscale)).transpose(0, 2, 3, 1)))
+        known = pixels.quantize(probe_frames(loaded.facts.result_size((height, width))))
+        session.prime(inputs[0], list(known.transpose(0, 2, 3, 1)))
     images.write_png(Path(keep), session.step(inputs[1]))
     seconds = statistics.median(times)
     return {

@@ -55,10 +55,23 @@ def openness(shares: Tensor) -> Tensor:
 def pole_light(shares: Tensor) -> Tensor:
     """Return the factor [N,1,h,w] on the light of poles. It is only of use within them, and after it has been enlarged."""
     poles = shares[:, Surface.POLE, None]
-    columns = torch.arange(poles.shape[3], dtype=poles.dtype, device=poles.device)
-    width, moment = _summed(torch.cat([poles, poles * columns], dim=1), _POLE_CELLS).split(1, dim=1)
-    to_the_middle = (moment - columns * width) / (width + 1e-2)
+    on_the_left, left_moment = _run_to_the_right(poles.flip(3)).flip(4)
+    on_the_right, right_moment = _run_to_the_right(poles)
+    width = on_the_left + poles + on_the_right
+    to_the_middle = (right_moment - left_moment) / (width + 1e-2)
     return 1 + _POLE_CONTRAST * to_the_middle / (width / 2).clamp(min=0.5)
+
+
+def _run_to_the_right(poles: Tensor) -> Tensor:
+    """Return the number of cells of pole on the right of each cell, and the sum of their distances; [2,N,1,h,w].
+
+    A gap ends the run, so that each bollard of a row has its own light.
+    """
+    length = moment = torch.zeros_like(poles)
+    for _ in range(_POLE_CELLS):
+        from_here = poles * torch.stack([1 + length, 1 + length + moment])
+        length, moment = F.pad(from_here[..., 1:], (0, 1))
+    return torch.stack([length, moment])
 
 
 def _summed(maps: Tensor, reach: int) -> Tensor:

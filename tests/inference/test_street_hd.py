@@ -321,7 +321,7 @@ def test_weights_without_the_optional_layers_load_as_zeros(model):
     optional = optional_weights(generator)
     assert all(generator.get_parameter(name).any() for name in optional)
     generator.load_state_dict({name: value for name, value in generator.state_dict().items() if name not in optional})
-    assert len(optional) == 10
+    assert len(optional) == 8
     assert not any(generator.get_parameter(name).any() for name in optional)
 
 

@@ -257,6 +257,15 @@ def test_a_pole_is_bright_on_its_left_and_dark_on_its_right(width_px):
     assert light[0] > 1.3 > 0.7 > light[-1]
 
 
+def test_each_bollard_of_a_row_has_the_light_of_a_lone_one():
+    lone, row = torch.zeros(2, 1, 8, 128, dtype=torch.int64)
+    lone[..., 60:72] = Surface.POLE
+    for left in (44, 60, 76):
+        row[..., left : left + 12] = Surface.POLE
+    lights = [outlines.pole_light(grids.class_shares(surfaces, 4, len(Surface)))[..., 15:18] for surfaces in (lone, row)]
+    torch.testing.assert_close(*lights)
+
+
 def stripes():
     textures = Textures([64, 64], 64, num_halvings=4).requires_grad_(False)
     textures.detail[0, :, :64:2], textures.detail[0, :, 1:64:2], textures.detail[0, :, 64:] = 0.5, -0.5, 0.9
@@ -339,7 +348,7 @@ def test_the_compiled_background_is_the_plain_one():
 def test_the_compiled_blend_and_fit_are_the_plain_ones():
     torch.manual_seed(0)
     image, previous = torch.rand(2, 2, 3, 96, 200) - 0.5
-    arguments = image, previous, 3 * torch.randn(2, 2, 96, 200), *torch.rand(2, 2, 1, 24, 72)
+    arguments = image, previous, 3 * torch.randn(2, 2, 96, 200), torch.rand(2, 1, 24, 72)
     level = torch.rand(2, 18, 16, 32)
     cameras = Camera.of(0.05 * torch.rand(2, 2), torch.tensor([[0.1, 0.02, 0.01], [-0.05, -0.05, 0]]))
     plain = fast.blended(*arguments), camera.normal_equations(level, cameras, 0.45)

@@ -29,7 +29,6 @@ _GAIN_RANGE = 0.7
 _DISPARITY_GAIN, _DIFFERENCE_GAIN, _SPEED_GAIN = 6.0, 4.0, 100.0
 """These bring the inputs near 1."""
 _SLIGHT_DIFFERENCE_GAIN = 30.0
-_USUAL_TRUST_LOGIT, _TRUST_GAIN = -4.0, 4.0
 NUM_MASK_HINTS = 3
 GAINS = (0.4, 2.1)
 """The range of the factor on the light."""
@@ -79,7 +78,7 @@ class Shader(nn.Module):
 
 
 class MaskNetwork(nn.Module):
-    """Predicts where the warped past shows something else than the new picture, and which of the two is right."""
+    """Predicts where the warped past shows something else than the new picture."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -87,12 +86,9 @@ class MaskNetwork(nn.Module):
         self.evidence = nn.Conv2d(3, _MASK_WIDTH, 3, padding=1)
         self.head = nn.Conv2d(_MASK_WIDTH, 1, 3, padding=1)
         self.hints = OptionalConv2d(NUM_MASK_HINTS + 1, _MASK_WIDTH, 3)
-        self.trust = OptionalConv2d(_MASK_WIDTH, 1, 3)
 
-    def forward(
-        self, features: Tensor, hints: Tensor, difference: Tensor, flow: Tensor, is_inside: Tensor
-    ) -> tuple[Tensor, Tensor]:
-        """Return the logits of the mask, and the trust of `past_of`; [N,1,h,w] each.
+    def forward(self, features: Tensor, hints: Tensor, difference: Tensor, flow: Tensor, is_inside: Tensor) -> Tensor:
+        """Return the logits of the mask, [N,1,h,w].
 
         Args:
             features: of `Shading`.
@@ -108,18 +104,13 @@ class MaskNetwork(nn.Module):
         weights = torch.cat([self.evidence.weight, self.hints.weight], dim=1)
         hidden = F.conv2d(evidence, weights, self.evidence.bias + self.hints.bias, padding=1)  # type: ignore[operator]
         hidden = F.leaky_relu(hidden + self.features(features), SLOPE)
-        weights, biases = (torch.cat([getattr(self.head, name), getattr(self.trust, name)]) for name in ("weight", "bias"))
-        logits, trust = F.conv2d(hidden, weights, biases, padding=1).float().contiguous().split(1, dim=1)
-        return logits, torch.sigmoid(_TRUST_GAIN * trust + _USUAL_TRUST_LOGIT)
+        logits: Tensor = self.head(hidden).float().contiguous()
+        return logits
 
 
-def past_of(image: Tensor, previous: Tensor, flow: Tensor, trust: Tensor) -> Tensor:
-    """Move the previous frame along the flow, and keep it within the colors of the new image nearby.
-
-    That rules out ghosts, but it also lets every error of the labels through. Where `trust` [N,1,h,w] is 1, the past is kept.
-    """
-    warped = warp_bicubic(previous, flow)
-    return planes.blend(warped, planes.clamp_to_neighbors(warped, image.detach()), grids.resized(trust, image.shape[2:]))
+def past_of(image: Tensor, previous: Tensor, flow: Tensor) -> Tensor:
+    """Move the previous frame along the flow, and keep it within the colors of the new image nearby, which rules out ghosts."""
+    return planes.clamp_to_neighbors(warp_bicubic(previous, flow), image.detach())
 
 
 def with_round_poles(shading: Shading, light: Tensor) -> Shading:

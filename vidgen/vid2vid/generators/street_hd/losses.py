@@ -66,6 +66,8 @@ _NUM_COLOR_SAMPLES = 4096
 """Of each portrait."""
 _SMOOTHNESS_WEIGHTS = (0.05, 0.05, 0.05, 0.25, 0.5)
 """For the three colors of objects, for their brightness, and for their share of paint."""
+_COLOR_DECAY, _BRIGHTNESS_DECAY = 0.03, 0.05
+"""These keep the texels gray that no portrait shows. Smoothing alone would fill a bicycle's wheels with the white of their rims."""
 _PLAIN_SURFACES = (Surface.SKY, Surface.ROAD, Surface.PAVEMENT, Surface.TERRAIN, Surface.HOOD, Surface.PAINT)
 
 
@@ -206,6 +208,7 @@ def portrait_losses(crops: Crops, textures: Textures, truth: Truth) -> Losses:
         "shadows": 3 * _mean_where((crops.shadow - shadow).abs(), 1 - opacity),
         "colors": 4 * F.smooth_l1_loss(drawn, colors, beta=0.05),
         "speckles": torch.cat([_roughness(textures.colors), _roughness(textures.detail)]) @ colors.new_tensor(_SMOOTHNESS_WEIGHTS),
+        "unseen": _COLOR_DECAY * textures.colors.abs().mean() + _BRIGHTNESS_DECAY * textures.detail[0].abs().mean(),
         "light": 0.2 * (found.gain - 1).square().mean() + 0.2 * found.sheen.square().mean(),
     }
 
@@ -215,10 +218,11 @@ def _roughness(planes: Tensor) -> Tensor:
     return planes.diff(dim=1).abs().mean((1, 2)) + planes.diff(dim=2).abs().mean((1, 2))
 
 
-def blending_error(frame: Tensor, clean: Tensor, previous: Tensor, flow: Tensor, surfaces: Tensor, past_share: float) -> Tensor:
-    """Compare a frame with the one from clean labels, which is calmed by its past wherever a surface stays in view.
+def blending_errors(frame: Tensor, clean: Tensor, previous: Tensor, flow: Tensor, surfaces: Tensor, past_share: float) -> Tensor:
+    """Compare each pixel with the one from clean labels, which is calmed by its past wherever a surface stays in view.
 
-    That past is kept within the clean colors nearby, and the error is absolute. Otherwise a faint ghost would count as steady.
+    That past is kept within the clean colors nearby, or a faint ghost would count as steady. The errors are squared: one constant
+    mask is right for most pixels, and absolute errors would let those outvote the rest.
 
     Args:
         surfaces: the true ones of the previous frame and of this one, [N,2,H,W].
@@ -226,7 +230,7 @@ def blending_error(frame: Tensor, clean: Tensor, previous: Tensor, flow: Tensor,
     before, now = surfaces.float().split(1, dim=1)
     stays_in_view = (warp_nearest(before, flow) == now) & in_frame(flow)
     past = planes.clamp_to_neighbors(warp_bicubic(previous, flow), clean)
-    return (frame - torch.lerp(clean, past, past_share * stays_in_view)).abs().mean()
+    return (frame - torch.lerp(clean, past, past_share * stays_in_view)).square()
 
 
 def shading_error(drawn: Tensor, real: Tensor, surfaces: Tensor, is_visible: Tensor) -> Tensor:

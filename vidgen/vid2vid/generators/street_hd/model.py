@@ -128,9 +128,7 @@ class StreetHdModel(Vid2Vid):
         memory = {**scene.sight.memory, "tracks": both, "town": town, **scene.report}
         extras |= {_MEMORY + name: value for name, value in inputs.memory.items() if name != "is_hit"}
         mask = grids.resized(blending.mask, picture.image.shape[2:])
-        # Only clean labels show when the past is right. Losses that ask for steadiness would learn to trust it everywhere.
-        trust = blending.trust if trains_mask or inputs.training is None else blending.trust.detach()
-        past = decoder.past_of(picture.image, inputs.previous, picture.flow, trust)
+        past = decoder.past_of(picture.image, inputs.previous, picture.flow)
         return Drawing(picture.image, picture.flow, mask, past, memory=memory, extras=extras)
 
     def _scene(self, inputs: FrameInputs, chances: Tensor) -> Scene:
@@ -212,7 +210,9 @@ class StreetHdModel(Vid2Vid):
         )
         surfaces = truth["surfaces_behind"][:, [max(0, batch.start - 1), batch.start]]
         past_share = self.settings.steadiness_weight / (1 + self.settings.steadiness_weight) if batch.start else 0.0
-        error = losses.blending_error(frame, clean, previous, flow, surfaces, past_share)
+        errors = losses.blending_errors(frame, clean, previous, flow, surfaces, past_share)
+        # A segmenter widens poles, so a mask that learned from their pixels would fade them into the past.
+        error = (errors * (output.extras["surfaces"] != catalog.Surface.POLE)).mean()
         return replace(output, extras={"losses": {"blending": _BLENDING_WEIGHT * error}}), carry
 
     def generator_losses(self, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:

@@ -63,12 +63,10 @@ class Blending(NamedTuple):
 
     Attributes:
         mask: 1 takes the new picture, and 0 the warped frame.
-        trust: see `decoder.past_of`.
     """
 
     mask: Tensor
     mask_logits: Tensor
-    trust: Tensor
 
 
 class StreetNetwork(nn.Module):
@@ -146,11 +144,9 @@ class StreetNetwork(nn.Module):
         difference = grids.nearest(picture.image.detach(), size) - grids.sampled_along(previous.detach(), flow)
         is_inside = in_frame(flow * (size[1] / width)).float()
         evidence = difference.abs().amax(1, keepdim=True), flow / width, is_inside
-        logits, trust = self.mask(picture.features.detach(), picture.hints.detach(), *evidence)
-        mask = torch.sigmoid(logits)
-        if fixed_mask is not None:
-            mask, trust = torch.full_like(mask, fixed_mask), torch.zeros_like(trust)
-        return Blending(torch.where(grids.per_video(picture.is_new, mask) | (is_inside == 0), 1.0, mask), logits, trust)
+        logits = self.mask(picture.features.detach(), picture.hints.detach(), *evidence)
+        mask = torch.sigmoid(logits) if fixed_mask is None else torch.full_like(logits, fixed_mask)
+        return Blending(torch.where(grids.per_video(picture.is_new, mask) | (is_inside == 0), 1.0, mask), logits)
 
     def places(self, picture: Picture, sight: Sight, cast: Cast, chances: Tensor) -> Tensor:
         """Show the places of a picture's background and objects as checkerboards."""

@@ -123,7 +123,7 @@ class StreetSteps:
         scene, picture = drawn
         self._before = picture.image if self._frame is None else self._frame
         blending = self._network.blending(picture, self._before, self._fixed_mask)
-        self._frame = fast.blended(picture.image, self._before, picture.flow, blending.mask, blending.trust)
+        self._frame = fast.blended(picture.image, self._before, picture.flow, blending.mask)
         return self._frame, scene.report
 
     def explain(self, drawn: tuple[Scene, Picture]) -> dict[str, Tensor]:

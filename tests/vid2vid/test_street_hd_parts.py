@@ -202,6 +202,16 @@ def test_a_passing_car_is_drawn_until_it_has_left_the_frame():
     assert max(angle for found in angles for angle in found) - half_width > catalog.FRAME_ANGLE
 
 
+def test_a_near_car_that_has_left_the_frame_does_not_swell_back_into_it():
+    frames = [votes_for(("car", 0.4 + 0.04 * time)) for time in range(10)] + [votes_for()] * 8
+    for time, frame in enumerate(frames[:10]):
+        frame.boxes[:, 2:] = -1.5 + 0.12 * time
+    boxes = torch.stack([chosen.box[0, 0] for chosen in casts(frames, look_ahead=6)[9:]])
+    inner_sides = boxes[:, 0] - boxes[:, 2].exp() / 2
+    assert (inner_sides[1:].diff() > 0).all()
+    assert inner_sides[-1] > catalog.FRAME_ANGLE
+
+
 def test_an_object_keeps_its_kind_and_its_heading():
     frames = [votes_for(("car", 0.1))] * 8 + [votes_for(("truck", 0.1), heading=-1.0)] * 12
     for look_ahead in (0, 6):

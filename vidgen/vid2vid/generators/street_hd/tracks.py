@@ -171,9 +171,12 @@ def _updated(tracks: Tracks, votes: Tracks, peak_scores: Tensor) -> Tracks:
     surprise = trust * (mean.box - tracks.box)
     explained = trust * torch.cat([of_box * of_box, of_box * of_both, of_both * of_both], dim=2)
     gain = is_seen * (1 / (tracks.hits + 1)).clamp(min=_LOOK_GAIN)
+
+    # A missed object stops growing by itself. Otherwise, a near car that has left the frame would swell until it is back.
+    shift, growth = (tracks.velocity + of_both * surprise).split(2, dim=2)
     return Tracks(
         box=tracks.box + of_box * surprise,
-        velocity=tracks.velocity + of_both * surprise,
+        velocity=torch.cat([shift, growth * is_seen], dim=2),
         correction=torch.cat([of_box * surprise, of_both * surprise], dim=2),
         variances=tracks.variances - explained,
         disparity=torch.lerp(tracks.disparity, mean.disparity, 2 * gain),

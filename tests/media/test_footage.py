@@ -1,6 +1,7 @@
 """Footage as editors bring it: color, bit depth, alpha, crop, metadata and cameras."""
 
 import io
+import logging
 import struct
 import threading
 from fractions import Fraction
@@ -419,6 +420,15 @@ def test_the_gamma_of_a_png_is_applied_to_colors_but_not_to_masks(tmp_path, gamm
     for mode, expected in {"RGB": shown, "L": 128}.items():
         Image.new("L", (8, 8), 128).convert(mode).save(tmp_path / "a.png", pnginfo=chunks)
         assert np.abs(images.read_image(tmp_path / "a.png").astype(int) - expected).max() <= 1
+
+
+def test_the_note_on_converted_colors_names_the_gamma_of_a_png(tmp_path, caplog):
+    caplog.set_level(logging.INFO)
+    chunks = PngImagePlugin.PngInfo()
+    chunks.add(b"gAMA", (50_994).to_bytes(4, "big"))  # as FFmpeg tags the frames of a BT.709 video
+    Image.new("RGB", (8, 8), "gray").save(tmp_path / "a.png", pnginfo=chunks)
+    images.read_image(tmp_path / "a.png")
+    assert caplog.messages == [f"{tmp_path / 'a.png'}: its colors are converted from gamma 1.96 to sRGB"]
 
 
 @pytest.mark.parametrize("color", [Color(P3), Color(BT2020), Color(transfer=LINEAR)], ids=str)

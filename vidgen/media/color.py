@@ -52,6 +52,8 @@ _TABLE_STEPS = 235
 """Entries for each level in a table of 16 bits, which then reaches video's highest signal, 109 %."""
 _ICC_DATE, _ICC_TAGS, _ICC_ONE = slice(24, 36), 132, 1 << 16
 """In an ICC profile: the bytes of its date, the start of its tags, and 1.0 as it stores numbers."""
+_SRGB_NAME = "sRGB built-in"
+"""The description in Pillow's profile of sRGB."""
 _STRIP_PIXELS = 1 << 15
 """Pixels converted at a time, which stay in the CPU's cache."""
 _REPLACED_LEVELS = 16
@@ -277,8 +279,10 @@ def _gamut_matrix(primaries: int) -> np.ndarray:
 
 
 @lru_cache(maxsize=16)
-def make_profile(primaries: int = BT709, gamma: float | None = None) -> bytes:
+def make_profile(primaries: int = BT709, gamma: float | None = None, name: str = "RGB of vidgen") -> bytes:
     """An ICC profile: that of sRGB with other primaries, and with light = signal ** gamma in place of its curve.
+
+    The name replaces that of sRGB in place, so it is cut or padded to the same length.
 
     Source: ICC.1:2010, sections 7.2 (header), 7.3 (tag table), 10.16 (parametric curves) and 10.31 (XYZ numbers).
     """
@@ -298,7 +302,8 @@ def make_profile(primaries: int = BT709, gamma: float | None = None) -> bytes:
     if gamma is not None:
         for tag in (b"rTRC", b"gTRC", b"bTRC"):
             numbers(tag, 12, 5)[:] = round(_ICC_ONE * gamma), _ICC_ONE, 0, 0, 0
-    return bytes(profile).replace("sRGB built-in".encode("utf-16-be"), "RGB of vidgen".encode("utf-16-be"))
+    fitted = name[: len(_SRGB_NAME)].ljust(len(_SRGB_NAME))
+    return bytes(profile).replace(_SRGB_NAME.encode("utf-16-be"), fitted.encode("utf-16-be"))
 
 
 @lru_cache(maxsize=16)

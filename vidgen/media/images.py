@@ -363,7 +363,9 @@ def _color_of_gamma(image: Image.Image) -> Color | None:
     gamma = 1 / stated
     if math.isclose(gamma, _SRGB_GAMMA, rel_tol=_SAME_GAMMA) or not _LEAST_GAMMA <= gamma <= _MOST_GAMMA:
         return None
-    return Color(transfer=LINEAR) if math.isclose(gamma, 1, rel_tol=_SAME_GAMMA) else Color(profile=make_profile(gamma=gamma))
+    if math.isclose(gamma, 1, rel_tol=_SAME_GAMMA):
+        return Color(transfer=LINEAR)
+    return Color(profile=make_profile(gamma=gamma, name=f"gamma {gamma:.2f}"))
 
 
 def read_values(path: Path) -> np.ndarray:

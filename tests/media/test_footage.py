@@ -413,7 +413,7 @@ def test_a_camera_without_a_new_frame_is_asked_again():
     assert list(cameras._packets(SimpleNamespace(demux=demux), None, threading.Event())) == [1, 2]
 
 
-@pytest.mark.parametrize(("gamma", "shown"), [(1.0, 188), (1.8, 146), (2.2, 128), (0.45, 128)])
+@pytest.mark.parametrize(("gamma", "shown"), [(1.0, 188), (1.8, 146), (2.0, 137), (2.2, 128), (0.45, 128)])
 def test_the_gamma_of_a_png_is_applied_to_colors_but_not_to_masks(tmp_path, gamma, shown):
     chunks = PngImagePlugin.PngInfo()
     chunks.add(b"gAMA", round(100_000 / gamma).to_bytes(4, "big"))
@@ -425,10 +425,20 @@ def test_the_gamma_of_a_png_is_applied_to_colors_but_not_to_masks(tmp_path, gamm
 def test_the_note_on_converted_colors_names_the_gamma_of_a_png(tmp_path, caplog):
     caplog.set_level(logging.INFO)
     chunks = PngImagePlugin.PngInfo()
-    chunks.add(b"gAMA", (50_994).to_bytes(4, "big"))  # as FFmpeg tags the frames of a BT.709 video
+    chunks.add(b"gAMA", round(100_000 / 1.8).to_bytes(4, "big"))
     Image.new("RGB", (8, 8), "gray").save(tmp_path / "a.png", pnginfo=chunks)
     images.read_image(tmp_path / "a.png")
-    assert caplog.messages == [f"{tmp_path / 'a.png'}: its colors are converted from gamma 1.96 to sRGB"]
+    assert caplog.messages == [f"{tmp_path / 'a.png'}: its colors are converted from gamma 1.80 to sRGB"]
+
+
+def test_frames_that_ffmpeg_takes_from_a_bt709_video_keep_their_levels(tmp_path, caplog):
+    caplog.set_level(logging.INFO)
+    chunks = PngImagePlugin.PngInfo()
+    chunks.add(b"gAMA", (50_994).to_bytes(4, "big"))  # FFmpeg 5.1 writes no cICP that would outrank it
+    pixels = RAMP.astype(np.uint8)
+    Image.fromarray(pixels).save(tmp_path / "a.png", pnginfo=chunks)
+    assert np.array_equal(images.read_image(tmp_path / "a.png"), pixels)
+    assert not caplog.messages
 
 
 @pytest.mark.parametrize("color", [Color(P3), Color(BT2020), Color(transfer=LINEAR)], ids=str)

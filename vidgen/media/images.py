@@ -65,6 +65,8 @@ _FEW_LEVELS = 32
 _TIFF_MIN_IS_WHITE, _TIFF_MIN_IS_BLACK = 0, 1
 _PNG_HEADER_BYTES = 33
 _SRGB_GAMMA, _SAME_GAMMA = 2.2, 0.05
+_VIDEO_GAMMA = 1.961
+"""FFmpeg writes this for the curve of BT.601, BT.709 and BT.2020, whose values vidgen shows as they are."""
 _LEAST_GAMMA, _MOST_GAMMA = 0.9, 3.0
 """Others are mistakes, such as the reciprocal that some programs write."""
 _MAX_FILE_BYTES = 1 << 30
@@ -353,7 +355,7 @@ def _png_color_codes(path: Path) -> bytes | None:
 
 
 def _color_of_gamma(image: Image.Image) -> Color | None:
-    """The color that the chunk gAMA states, unless it is about sRGB's, or another chunk outranks it.
+    """The color that the chunk gAMA states, unless it is about sRGB's or that of a video, or another chunk outranks it.
 
     Gray images are left alone: masks and depth maps are often marked as linear, but their levels are meant as they are.
     """
@@ -362,6 +364,8 @@ def _color_of_gamma(image: Image.Image) -> Color | None:
         return None
     gamma = 1 / stated
     if math.isclose(gamma, _SRGB_GAMMA, rel_tol=_SAME_GAMMA) or not _LEAST_GAMMA <= gamma <= _MOST_GAMMA:
+        return None
+    if round(gamma, 3) == _VIDEO_GAMMA:
         return None
     if math.isclose(gamma, 1, rel_tol=_SAME_GAMMA):
         return Color(transfer=LINEAR)

@@ -15,8 +15,9 @@ from vidgen.vid2vid.settings import Config
 CLIP = to_tensor(panning(3, (32, 48)))[None]
 
 
-def untrained(reduces_frames=False, **changes):
-    generator = {"kind": "paired", "channels": [8, 8], "flow_width": 128, "flow_height": 128, "reduces_frames": reduces_frames}
+def untrained(reduces_frames=False, upscale=1, **changes):
+    generator = {"kind": "paired", "channels": [8, 8], "flow_width": 128, "flow_height": 128}
+    generator |= {"reduces_frames": reduces_frames, "upscale": upscale}
     discriminators = {"patch": False, "num_temporal_scales": 0}
     settings = {"generator": generator, "discriminators": discriminators, "num_input_frames": 2, "condition_channels": 3}
     return build(Config.model_validate(settings | changes)).eval().requires_grad_(False)
@@ -89,6 +90,17 @@ def test_an_untrained_gate_keeps_the_past_only_where_it_agrees():
     mask = network.carry_over(image, image, past, flow).mask
     assert mask[..., 4:-4, 4:16].max() < 0.1
     assert mask[..., 4:-4, 32:-4].min() > 0.9
+
+
+def test_an_enlarged_frame_keeps_fine_detail_but_not_that_of_an_object_that_has_left():
+    network, empty, flow = untrained(upscale=4).network, torch.zeros(1, 3, 32, 64), torch.zeros(1, 2, 32, 64)
+    input_before = empty.clone()
+    input_before[..., 32:] = 0.5
+    stripes = 0.02 * (-1) ** torch.arange(64)
+    past = torch.cat([input_before + stripes, input_before], dim=1)
+    mask = network.carry_over(empty, empty, past, flow).mask
+    assert mask[..., 4:-4, 4:16].max() < 0.2
+    assert mask[..., 4:-4, 48:-4].min() > 0.9
 
 
 def test_it_learns_in_a_plain_loop_and_leaves_its_flow_network_alone():

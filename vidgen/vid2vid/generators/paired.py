@@ -264,7 +264,11 @@ class PairedNetwork(nn.Module):
             expected_change = self.at_result_size(F.avg_pool2d(drawn_change, self.upscale))
         trust, followed = self.gate(input_change / self.color.deviation, drawn_change, drawn_change - expected_change)
         warped = torch.addcmul(frame_before, followed, expected_change).clamp(-1, 1)
-        kept = _share_of_past((drawn - warped).detach(), trust)
+        disagreement = drawn - warped
+        if self.upscale > 1:
+            # Back-projection hides that an object has left, so its fine outline would stay behind.
+            disagreement = torch.maximum(disagreement.abs(), drawn_change.abs())
+        kept = _share_of_past(disagreement.detach(), trust)
         return Drawing(drawn, flow, 1 - kept * in_frame(flow), warped, extras={"frame_before": frame_before})
 
 

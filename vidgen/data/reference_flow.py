@@ -36,7 +36,7 @@ class CachedFlow:
 
     Args:
         estimate: the engine.
-        identity: everything else that affects its results; see `vidgen.kernels.engines.cache_key`.
+        identity: everything else that affects its results; see `flow.engines.describe`.
         folder: cache folder, created if necessary. A field takes 4 bytes per pixel.
     """
 

@@ -10,8 +10,8 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from flow.consistency import Tolerance
+from flow.engines import create_engine
 from flow.warp import in_frame, inconsistency, warp
-from vidgen.kernels.engines import create_engine
 
 _TOLERANCE = Tolerance(squared_pixels=0.15)
 """The forward-backward error at which confidence falls to 1/e."""

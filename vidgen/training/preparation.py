@@ -11,7 +11,8 @@ from typing import Any
 
 import torch
 
-from flow.engines import Engine
+from flow.engines import Engine, create_engine
+from flow.engines import describe as describe_engine
 from flow.errors import FlowError
 from vidgen import translators
 from vidgen.data.canvas_clips import CanvasClips
@@ -25,7 +26,6 @@ from vidgen.data.sequences import Sequence as ClipSequence
 from vidgen.data.sequences import find_classes, find_sequences, find_table
 from vidgen.data.survey.pair_checks import check_pairs
 from vidgen.errors import ConfigError, VidgenError
-from vidgen.kernels.engines import cache_key, create_engine
 from vidgen.media.labels import LabelTable
 from vidgen.networks.features import Vgg19Features
 from vidgen.runtime import Runtime
@@ -274,7 +274,7 @@ def _reference_flow(whole: RunSettings, engine: Engine, sequences: Sequence[Clip
         return FlowFiles(settings.weights, _lengths(sequences))
     if settings.cache is None:
         return engine
-    return CachedFlow(engine, cache_key(settings.engine, settings.weights), settings.cache)
+    return CachedFlow(engine, describe_engine(settings.engine, settings.weights), settings.cache)
 
 
 def _lengths(sequences: Sequence[ClipSequence]) -> dict[str, int]:

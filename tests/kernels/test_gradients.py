@@ -7,7 +7,7 @@ import torch
 from torch import nn
 
 from vidgen.kernels import compiler
-from vidgen.networks import efficientnet, fast_convolution
+from vidgen.networks import fast_convolution
 from vidgen.networks.trainable_convolution import TrainableWinograd, accelerate_training
 
 pytestmark = [
@@ -82,19 +82,3 @@ def test_a_trained_convolution_can_be_prepared_for_use():
     assert type(conv) is TrainableWinograd
     fast_convolution.accelerate(conv)
     assert type(conv) is fast_convolution.Winograd
-
-
-@pytest.mark.parametrize("size", [(1, 2), (8, 13), (7, 12)])
-@pytest.mark.parametrize(("side", "stride", "expansion"), [(3, 1, 1), (3, 2, 6), (5, 1, 6), (5, 2, 6)])
-@pytest.mark.parametrize("penalty", [False, True])
-@pytest.mark.mostly_long
-def test_a_block_of_the_feature_network_has_the_same_gradient(size, side, stride, expansion, penalty):
-    torch.manual_seed(0)
-    torch.set_num_threads(1 if penalty else 2)  # second derivatives are torch's own, whose threads wait for a busy CPU
-    stage = efficientnet._Stage(1, side, stride, expansion, 24)
-    block = efficientnet.Block(24 if expansion > 1 else 32, stage, 24, stride).requires_grad_(False)
-    for parameter in block.parameters():  # sums of these are exact, so rounding cannot move a value across a bend of ReLU6
-        parameter.copy_(torch.randint_like(parameter, -2, 3) / 4)
-    x = torch.randint(-8, 9, (2, 24 if expansion > 1 else 32, *size)).float()
-    for found, expected in zip(gradients(block.fused, x, penalty=penalty), gradients(block, x, penalty=penalty), strict=True):
-        assert (found - expected).abs().max() < 1e-4 * expected.abs().max()

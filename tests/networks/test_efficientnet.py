@@ -134,18 +134,8 @@ def test_the_published_weights_fit_and_fold() -> None:
     assert_close(EfficientNetFeatures(weights)(images), unfolded(weights, images))
 
 
-@pytest.mark.parametrize("size", [(32, 32), (64, 45), (97, 40), (150, 35), (139, 33)])
-@pytest.mark.parametrize("num_threads", [1, 3])
 @pytest.mark.long
-def test_inference_gives_the_same_features_at_any_size(size, num_threads, checked_kernels):
-    torch.set_num_threads(num_threads)
-    features = EfficientNetFeatures(random_weights())
-    images = 8 * torch.randn(2, 3, *size, generator=torch.Generator().manual_seed(0))  # large enough to be clipped
-    torch.testing.assert_close(torch.inference_mode()(features.forward)(images), features(images), atol=1e-4, rtol=1e-4)
-
-
-@pytest.mark.long
-def test_the_features_still_have_a_gradient_after_inference(checked_kernels):
+def test_the_features_still_have_a_gradient_after_inference():
     images = torch.rand(1, 3, 32, 32, requires_grad=True)
     features = EfficientNetFeatures(random_weights())
     with torch.inference_mode():

@@ -159,7 +159,7 @@ class _Loader:
         loaded = load_pretrained([Pretrained(LITE0, "`metrics`")], files)
         features = loaded.networks[LITE0]
         assert isinstance(features, EfficientNetFeatures)
-        self.networks.features = partial(offload(features), fused=False)  # kernels round differently on each CPU
+        self.networks.features = offload(features)
         if files and loaded.sha256[LITE0] == lite0.IDENTITY:  # whichever file holds those values
             self.networks.unpublished.discard(LITE0)
             self.used[LITE0] = WeightsUsed(path=self.used[LITE0].path, sha256=lite0.IDENTITY, published=True)

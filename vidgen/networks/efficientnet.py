@@ -11,17 +11,13 @@ import functools
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any
 
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from vidgen.kernels import compiler
-from vidgen.kernels.bottleneck import Bottleneck
 from vidgen.networks.frozen import fold_batch_norm
 from vidgen.networks.layers import without_autocast
-from vidgen.networks.onednn import per_sample, stacked
 
 _BATCH_NORM_EPS = 1e-3
 _STEM_CHANNELS = 32
@@ -87,34 +83,6 @@ class Block(nn.Module):
         result = self.project(F.relu6(self.depthwise(wide), inplace=True))
         return result + x if self.has_skip else result
 
-    def fused(self, x: Tensor) -> Tensor:
-        """The same by a kernel. The weights must not change after its first use."""
-        if x.requires_grad and torch.is_grad_enabled():
-            return _Fused.apply(x, self)
-        return per_sample(self._kernel, x)
-
-    @functools.cached_property
-    def _kernel(self) -> Bottleneck:
-        return Bottleneck(self.expand, self.depthwise, self.project, has_skip=self.has_skip)
-
-
-class _Fused(torch.autograd.Function):
-    @staticmethod
-    def forward(ctx: Any, x: Tensor, block: Block) -> Tensor:
-        results, gates = zip(*map(block._kernel.with_gates, x.permute(0, 2, 3, 1)), strict=True)
-        ctx.block = block
-        ctx.save_for_backward(x, *(each for pair in gates for each in pair))
-        return stacked(results).detach()  # a view could not be changed in place
-
-    @staticmethod
-    def backward(ctx: Any, gradient: Tensor) -> tuple[Tensor, None]:
-        x, *gates = ctx.saved_tensors
-        if torch.is_grad_enabled():  # a gradient penalty differentiates this again
-            with without_autocast(x):
-                return torch.autograd.grad(ctx.block(x), x, gradient, create_graph=True)[0], None
-        pairs = zip(gates[::2], gates[1::2], strict=True)
-        return stacked(list(map(ctx.block._kernel.gradient, gradient.permute(0, 2, 3, 1), pairs))), None
-
 
 class EfficientNetFeatures(nn.Module):
     """Six feature maps of an image, shallow to deep, always in float32; frozen, with gradient to the image.
@@ -163,21 +131,19 @@ class EfficientNetFeatures(nn.Module):
         self.requires_grad_(False)
         self.to(memory_format=torch.channels_last)
 
-    def forward(self, images: Tensor, num_taps: int = 6, *, fused: bool = True) -> list[Tensor]:
+    def forward(self, images: Tensor, num_taps: int = 6) -> list[Tensor]:
         """[N,3,H,W] in -1..1 -> float32 features at 1/2, 1/2, 1/4, 1/8, 1/16 and 1/32 of the size (rounded up).
 
         Args:
             num_taps: number of maps, shallowest first; deeper layers are not computed.
-            fused: use kernels where they are available; their rounding differs from that of torch.
         """
         with without_autocast(images):
             x = F.relu6(self.stem(images.float().contiguous(memory_format=torch.channels_last)), inplace=True)
-            taps, is_fused = [x], fused and compiler.fit(images, self.stem.weight) and not self.stem.weight.requires_grad
+            taps = [x]
             for index, block in enumerate(self.blocks):
                 if len(taps) == num_taps:
                     break
-                assert isinstance(block, Block)
-                x = block.fused(x) if is_fused else block(x)
+                x = block(x)
                 if index in self.tapped_blocks:
                     taps.append(x)
         return taps

@@ -57,7 +57,7 @@ class ClassDiscriminator(nn.Module):
 
     def features(self, frames: Tensor, backbone: nn.Module) -> Features:
         """Compute the standardized features of frames [N,3,H,W] in -1..1, shallow to deep."""
-        strip = rearrange(frames, "n c h w -> 1 c (n h) w")  # the backbone's kernels take one image at a time
+        strip = rearrange(frames, "n c h w -> 1 c (n h) w")  # stored discriminators have learned from such strips
         features = self.statistics(backbone(strip, self._maps.stop)[self._maps])
         return [rearrange(values, "1 c (n h) w -> n c h w", n=len(frames)) for values in features]
 

@@ -22,6 +22,7 @@ from vidgen.imaging.conditions import is_same_shape, resize_labels
 from vidgen.labeling.words import class_named, single_names
 from vidgen.media import labels as tables
 from vidgen.media import paths
+from vidgen.media.anonymity import anonymized
 from vidgen.media.frames import (
     FOLDER_FRAME_RATE,
     FrameSource,
@@ -135,6 +136,8 @@ class Editor(Renderer):
             places += [output_place(out, kind="labels") for out in self._map_paths(labels)]
             places += [sidecar_place(labels), durable.Output(table_path(labels))]
         clip, timing, count = self.sources.clip, self.sources.timing, self.scene.num_frames
+        if clip is not None and edit.obscured:
+            clip = timing = anonymized(clip)
         with durable.claim(places, inputs=[*self.sources.files, *inputs], overwrite=overwrite) as claim, durable.together():
             for out, render in videos:
                 first = render(0, edit)  # it waits for the background, which must not count toward the time left

@@ -6,7 +6,7 @@ import io
 import logging
 import math
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from fractions import Fraction
@@ -19,12 +19,15 @@ from vidgen.errors import is_memory_short
 from vidgen.media import paths
 from vidgen.media.conversion import CROP_KEY, Conversion, tags_of
 from vidgen.media.decoding import mean_frame_rate, open_container, reason_of, stated_end, video_stream
+from vidgen.media.positions import states_position
 
 log = logging.getLogger(__name__)
 
 _AAC_RATES = (16000, 22050, 24000, 32000, 44100, 48000)
 _TEXT_CODECS = {"mp4": "mov_text", "mov": "mov_text", "matroska": "ass", "webm": "webvtt"}
 _TAGS_OF_THE_FILE = {"major_brand", "minor_version", "compatible_brands", "encoder", "duration", "timecode", CROP_KEY.lower()}
+_DESCRIPTIVE_TAGS = {"title", "artist", "author", "album", "copyright", "comment", "description", "date", "language", "reel_name"}
+"""All that an anonymized result keeps. A camera's own tags can hold a position in any encoding."""
 _SIDE_DATA = {
     "MASTERING_DISPLAY_METADATA": "HDR mastering metadata",
     "DYNAMIC_HDR_PLUS": "HDR10+",
@@ -43,11 +46,18 @@ class Origin:
     Attributes:
         path: the file.
         start, end: seconds into the file at which the frames begin and end; None for its own start and end.
+        is_anonymized: whether the frames hide someone. Their result then takes over only what can be read and states no position.
     """
 
     path: Path
     start: Fraction | None = None
     end: Fraction | None = None
+    is_anonymized: bool = False
+
+    def passed_on(self, tags: Mapping[str, str]) -> dict[str, str]:
+        """Choose the tags for the result. One that is meant for a position is never among them, since results get published."""
+        allowed = (key for key in tags if not self.is_anonymized or key.lower() in _DESCRIPTIVE_TAGS)
+        return {key: tags[key] for key in allowed if not states_position(tags[key] if self.is_anonymized else "", key)}
 
 
 def open_tracks(origin: Origin, kind: str, container: Any, closing: ExitStack) -> list[TrackCopy]:
@@ -57,6 +67,9 @@ def open_tracks(origin: Origin, kind: str, container: Any, closing: ExitStack) -
     with open_container(origin.path) as source:
         num_tracks = len(getattr(source.streams, kind))
     for index in range(num_tracks):
+        if kind == "subtitles" and origin.is_anonymized and _may_state_position(origin.path, index):
+            log.info("%s: subtitle track %d may tell where it was filmed, and is left out", name, index + 1)
+            continue
         stream = getattr(closing.enter_context(open_container(origin.path)).streams, kind)[index]
         codec = stream.codec_context.name if stream.codec_context is not None else "unknown"
         what = f"{codec} {'sound' if kind == 'audio' else 'subtitle track'}"
@@ -77,13 +90,12 @@ def open_tracks(origin: Origin, kind: str, container: Any, closing: ExitStack) -
 def copy_metadata(origin: Origin, container: Any) -> None:
     """Give a new container the tags, the timecode and the chapters of the part of a file."""
     with open_container(origin.path) as source:
-        # Where a clip was filmed is not passed on, since results get published.
         container.metadata.update(
-            {key: text for key, text in tags_of(source).items() if key not in _TAGS_OF_THE_FILE and "location" not in key}
+            origin.passed_on({key: text for key, text in tags_of(source).items() if key not in _TAGS_OF_THE_FILE})
         )
         if created := _tag(source, "creation_time"):
             container.metadata["creation_time"] = created.partition(";")[0]  # FFmpeg joins repeated tags
-        if reel := _tag(source, "reel_name"):
+        if (reel := _tag(source, "reel_name")) and origin.passed_on({"reel_name": reel}):
             container.metadata["reel_name"] = container.streams.video[0].metadata["reel_name"] = reel
         start = origin.start or Fraction(0)
         if timecode := _tag(source, "timecode"):
@@ -93,7 +105,8 @@ def copy_metadata(origin: Origin, container: Any) -> None:
         chapters: list[dict[str, Any]] = []
         for chapter in source.chapters():
             if span := _within(origin, chapter["start"], chapter["end"], Fraction(chapter["time_base"])):
-                chapters.append({**chapter, "id": len(chapters) + 1, "start": span[0], "end": span[1]})
+                tags = origin.passed_on(chapter["metadata"])
+                chapters.append({**chapter, "id": len(chapters) + 1, "start": span[0], "end": span[1], "metadata": tags})
         container.set_chapters(chapters)
 
 
@@ -108,7 +121,7 @@ def left_out(origin: Origin, *, has_tracks: bool) -> list[str]:
             "further video tracks": len(streams.video) > 1,
             "data tracks": num_data > 0,
             "attachments": streams.attachments,
-            "location": any("location" in key for key in tags),
+            "location": any(states_position("", key) for key in tags),
         }
         with suppress(av.FFmpegError, StopIteration):  # reading tells of damage
             frame, conversion = next(source.decode(images)), Conversion(paths.display(origin.path), images)
@@ -132,6 +145,19 @@ def later_timecode(timecode: str, num_frames: int, rate: Fraction) -> str:
     tens, rest = divmod(count, 600 * fps - 9 * skipped)
     seconds, frames = divmod(count + skipped * (9 * tens + max(0, rest - skipped) // (60 * fps - skipped)), fps)
     return f"{seconds // 3600 % 24:02d}:{seconds // 60 % 60:02d}:{seconds % 60:02d}{parts[4]}{frames:02d}"
+
+
+def _may_state_position(path: Path, index: int) -> bool:
+    """Whether a subtitle track has coordinates, as a drone's has, or cannot be searched for them."""
+    with open_container(path) as source:
+        stream = source.streams.subtitles[index]
+        if stream.codec_context is None or not stream.codec_context.codec.text_sub:
+            return True
+        try:
+            contents = [stream.codec_context.extradata or b"", *map(bytes, source.demux(stream))]
+        except av.FFmpegError:
+            return True
+    return any(states_position(content.replace(b"\0", b"").decode(errors="ignore")) for content in contents)
 
 
 def _tag(source: Any, key: str) -> str | None:
@@ -165,7 +191,9 @@ class TrackCopy:
         self.name, self.origin, self.source, self.container = paths.display(origin.path), origin, stream.container, container
         self.copy = self.add_stream(container, stream)
         self.copy.disposition = stream.disposition
-        self.copy.metadata.update({key: text for key, text in stream.metadata.items() if key in ("language", "title")})
+        self.copy.metadata.update(
+            origin.passed_on({key: text for key, text in stream.metadata.items() if key in ("language", "title")})
+        )
         self.packets = self._until_damage(stream)
         self.waiting: Any = None
 

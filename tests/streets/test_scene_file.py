@@ -12,10 +12,10 @@ import vidgen
 from vidgen.commands.drive import drive
 from vidgen.data.drives import Drive
 from vidgen.data.drives.scene_file import scene_beside
+from vidgen.data.drives.scene_planner import ScenePlanner
 from vidgen.errors import ConfigError, InputError
 from vidgen.inference.model import Options
 from vidgen.inference.street.planner_process import PlannerProcess
-from vidgen.inference.street.scene_planner import ScenePlanner
 from vidgen.media.frames import open_source
 from vidgen.streets.library import fleet
 

@@ -6,7 +6,6 @@ from collections import deque
 from collections.abc import Iterator
 from typing import Any
 
-import cv2
 import numpy as np
 
 from vidgen.errors import ConfigError
@@ -17,14 +16,10 @@ from vidgen.inference.backends.pytorch import TorchBackend
 from vidgen.inference.inputs import FRAMES
 from vidgen.inference.model import Inputs, Model, Options, Translated, Translation
 from vidgen.inference.streaming import LayOut
-from vidgen.inference.street.stream import StreetFrame
-from vidgen.streets.drawing import overview
-from vidgen.streets.roles import Role, roles_of
 from vidgen.translators.base import Steps
 from vidgen.types import Condition
 
 _NUM_COLUMNS = 4
-_ADDED_GAIN = 6
 _MAX_PANEL_WIDTH = 960
 """A sheet is no wider than 4K video."""
 
@@ -69,19 +64,8 @@ class Explanation(Translation):
         panel_size = round(scale * height), round(scale * width)
         unpadded = {name: np.ascontiguousarray(image[:height, :width]) for name, image in parts.items()}
         panels = {"input": frame.preview(), **unpadded, "frame": frame.pixels}
-        if isinstance(frame, StreetFrame):
-            panels = self._street_panels(frame, unpadded["frame"], panel_size) | panels
+        panels = self.model._panels(frame, unpadded.get("frame", frame.pixels), panel_size) | panels
         return {name: resize_image(image, panel_size) for name, image in panels.items()}
-
-    def _street_panels(self, frame: StreetFrame, generated: np.ndarray, size: tuple[int, int]) -> dict[str, np.ndarray]:
-        assert self.model.table is not None
-        painting = frame.painting
-        return {
-            "map": overview.map_from_above(painting.drawing.plan, roles_of(self.model.table.names) == Role.FOLIAGE, size),
-            "depth": overview.depth_picture(painting.depth_m),
-            "surfaces": overview.surface_picture(painting.surfaces()),
-            "added": cv2.addWeighted(generated, _ADDED_GAIN, resize_image(painting.image, generated.shape[:2]), -_ADDED_GAIN, 128),
-        }
 
 
 class _ExplainingBackend(TorchBackend):

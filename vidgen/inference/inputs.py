@@ -7,7 +7,7 @@ import logging
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import Any, TypeAlias
 
 import numpy as np
 
@@ -19,10 +19,6 @@ from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, open_sour
 from vidgen.media.label_restoration import open_label_maps
 from vidgen.media.labels import LabelTable
 from vidgen.progress import ONCE
-
-if TYPE_CHECKING:
-    from vidgen.data.drives.scene_file import SceneFile
-    from vidgen.inference.street.plan_cache import PlanCache
 
 log = logging.getLogger(__name__)
 
@@ -42,16 +38,16 @@ class Inputs:
         further: its other inputs by name.
         first_frames: known images of the first frames; the video continues them.
         whole_video: inputs for the whole video, by name, such as a style image.
-        plans: where streets keep their plans, if several are made of these inputs.
-        scene: the scene file of a generated drive, if the label maps have one that matches them.
+        plans: the `PlanCache` of a street model, if several streets are made of these inputs.
+        scene: for a street model, the `Scene` of a generated drive, if the label maps have a scene file that matches them.
     """
 
     main: FrameSource
     further: Mapping[str, FrameSource] = field(default_factory=dict)
     first_frames: tuple[np.ndarray, ...] = ()
     whole_video: Mapping[str, Frame] = field(default_factory=dict)
-    plans: PlanCache | None = None
-    scene: SceneFile | None = None
+    plans: Any = None
+    scene: Any = None
 
     @property
     def files(self) -> list[Path]:

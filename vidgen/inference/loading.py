@@ -21,8 +21,7 @@ from vidgen.inference.backends.preparation import engine_for, open_exported, try
 from vidgen.inference.facts import Facts
 from vidgen.inference.session import Backend
 from vidgen.scene.footage import Footage
-from vidgen.streets.library import Library
-from vidgen.system import tuning
+from vidgen.system import plugins, tuning
 from vidgen.weights.checkpoints import find_files, find_weights
 from vidgen.weights.files import has_tensor
 
@@ -57,7 +56,7 @@ class Parts(NamedTuple):
     sha256: str
     torch: TorchParts | None = None
     footage: Footage | None = None
-    library: Library | None = None
+    library: Any = None
 
 
 def load_parts(
@@ -165,10 +164,10 @@ def _of_weights(
     )
 
 
-def _kept(read: Callable[[str], bytes], path: Path, facts: Facts) -> tuple[Footage | None, Library | None]:
+def _kept(read: Callable[[str], bytes], path: Path, facts: Facts) -> tuple[Footage | None, Any]:
     """The real frames of a model: a clip, or photos of streets. `read` gives the bytes of a tensor, or none."""
     if facts.condition.canvas is not None and facts.table is not None:
-        return None, Library(read(_LIBRARY), facts.table.names, str(path))
+        return None, plugins.find("street library")(read(_LIBRARY), facts.table.names, str(path))
     content = read(_FOOTAGE)
     return Footage(content, str(path)) if content else None, None
 

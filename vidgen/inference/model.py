@@ -54,6 +54,7 @@ from vidgen.media.labels import LabelTable
 from vidgen.media.paths import expanded
 from vidgen.media.working import WorkingSource
 from vidgen.scene.footage import Footage
+from vidgen.system import plugins
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -69,8 +70,6 @@ _MAX_LOOK_AHEAD_FRAMES = 30
 """Of a model that is no renderer. Each frame that waits takes memory."""
 
 __all__ = ["Inputs", "Model", "Options", "Translated", "Translation", "load"]
-# This module is their public home, for help() and for pickles.
-Inputs.__module__ = Options.__module__ = Translated.__module__ = __name__
 
 
 class Model:
@@ -139,7 +138,7 @@ class Model:
             MissingExtraError: the backend is not installed.
         """
         *parts, library = load_parts(Path(path), device, precision, weights, backend, threads, num_frames, pretrained, compiled)
-        new: Callable[..., Model] = cls if library is None else partial(vidgen.StreetModel, library=library)
+        new: Callable[..., Model] = cls if library is None else partial(plugins.find("street model"), library=library)
         return new(*parts)
 
     @property
@@ -187,7 +186,7 @@ class Model:
 
     @property
     def settings(self) -> SimpleNamespace:
-        """`model` and `data.condition` of the configuration it was trained with, as in 0.1."""
+        """`model` and `data.condition` of the configuration that it was trained with."""
         return SimpleNamespace(model=self.card.model, data=SimpleNamespace(condition=self.condition))
 
     @property
@@ -414,6 +413,10 @@ class Model:
         """Return what this kind of model adds to the JSON file beside a result."""
         seconds = self._look_ahead(inputs, options)
         return {} if seconds is None else {"look_ahead_seconds": seconds}
+
+    def _panels(self, frame: Translated, generated: np.ndarray, size: Size) -> dict[str, np.ndarray]:
+        """Return the pictures that this kind of model adds to an `Explanation` of what its network has `generated`."""
+        return {}
 
     def picture(
         self, main: Frame, further: Mapping[str, Frame], *, style: StyleAssignment | None = None, seed: int = 0

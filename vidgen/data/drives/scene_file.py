@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import hashlib
 import json
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
 import numpy as np
@@ -15,10 +15,14 @@ import pydantic
 
 from vidgen import durable
 from vidgen.data.drives import TABLE, Drive
+from vidgen.data.drives.planner import has_classes_of_drives
+from vidgen.data.drives.scene_planner import ScenePlanner
 from vidgen.errors import InputError
 from vidgen.media.frames import FrameSource
 from vidgen.media.label_recognition import table_beside
+from vidgen.media.labels import LabelTable
 from vidgen.media.places import scene_path
+from vidgen.streets.library import Library
 
 FORMAT, VERSION = "vidgen-scene", 1
 _MAX_BYTES = 1 << 16
@@ -39,6 +43,19 @@ class SceneFile:
     path: Path
     drive: Drive
     start: int
+
+    @property
+    def table(self) -> LabelTable:
+        """The classes of all generated drives."""
+        return TABLE
+
+    def can_be_drawn_with(self, library: Library) -> bool:
+        """Tell whether a library has all of those classes."""
+        return has_classes_of_drives(library.class_names)
+
+    def planner(self, size: tuple[int, int], library: Library) -> ScenePlanner:
+        """Return a planner that gives the true plans, for frames of a (height, width)."""
+        return ScenePlanner(replace(self.drive, size=size), self.start, library)
 
 
 def write_scene(drive: Drive, labels: Path, instances: Path) -> None:

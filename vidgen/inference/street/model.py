@@ -15,21 +15,22 @@ from functools import cached_property, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+import cv2
+import numpy as np
+
 import vidgen
-from vidgen.data.drives import TABLE
-from vidgen.data.drives.planner import has_classes_of_drives
-from vidgen.data.drives.scene_file import SceneFile, scene_beside
 from vidgen.data.sequences import check_partners
 from vidgen.data.settings import FileInput, Size
 from vidgen.errors import ConfigError, InputError
+from vidgen.imaging.conditions import resize_image
 from vidgen.imaging.weather import NO_WEATHER, Weather
 from vidgen.inference.inputs import FRAMES, Inputs, Video, open_input
 from vidgen.inference.model import Model, Options
-from vidgen.inference.streaming import Destination
+from vidgen.inference.streaming import Destination, Translated
 from vidgen.inference.street.generator import CanvasNetwork, StreetGenerator
 from vidgen.inference.street.plan_cache import PlanCache
 from vidgen.inference.street.resuming import Checkpoints, write_street
-from vidgen.inference.street.scene_planner import ScenePlanner
+from vidgen.inference.street.scene import Scene
 from vidgen.inference.street.session import DEPTH, INSTANCES, StreetSession
 from vidgen.inference.street.stream import StreetFrame, StreetStream
 from vidgen.media.arrays import ArrayFormat, is_in_memory
@@ -37,9 +38,12 @@ from vidgen.media.depth import open_depth
 from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource
 from vidgen.progress import ONCE
 from vidgen.streets.canvas import Canvas
+from vidgen.streets.drawing import overview
 from vidgen.streets.library import Library
 from vidgen.streets.lighting.daylight import DAYLIGHTS
 from vidgen.streets.planning.calibration import StatedCamera
+from vidgen.streets.roles import Role, roles_of
+from vidgen.system import plugins
 from vidgen.weights.checkpoints import shipped
 
 if TYPE_CHECKING:
@@ -53,6 +57,8 @@ LOOK_AHEAD_SECONDS = 2.0
 MAX_LOOK_AHEAD_SECONDS = 10.0
 MAX_LOOK_AHEAD_FRAMES = 150
 """It bounds the memory at any frame rate."""
+_ADDED_GAIN = 6
+"""By which an explanation amplifies what the generator adds to its canvas."""
 _FOOTAGE = FileInput(FRAMES, "picture", None)
 
 
@@ -181,9 +187,7 @@ class StreetModel(Model):
         table = None if options.table is None else json.dumps(options.table.to_dict())
         if scene := self._scene_in_use(inputs, options):
             log.info("%s: taking the true camera, traffic and depth from this scene file", scene.path.name, extra=ONCE)
-            session.canvas.planning.planner = ScenePlanner(
-                replace(scene.drive, size=session.work_size), scene.start, session.library
-            )
+            session.canvas.planning.planner = scene.planner(session.work_size, session.library)
         elif inputs.scene is not None:
             log.info(
                 "%s: this scene file is not used, since %s",
@@ -195,20 +199,21 @@ class StreetModel(Model):
         plan_key = self._whole_library, session.work_size, look_ahead, table, options.depth_encoding, camera, scene
         return StreetStream(session, inputs, self.preview, plan_key, options.smoothing)
 
-    def _scene_in_use(self, inputs: Inputs, options: Options) -> SceneFile | None:
+    def _scene_in_use(self, inputs: Inputs, options: Options) -> Scene | None:
         return None if inputs.scene is None or self._objection_to_scene(inputs, options) else inputs.scene
 
     def _objection_to_scene(self, inputs: Inputs, options: Options) -> str | None:
         """Tell why a street must be estimated in spite of a scene file. What the user states outweighs that file."""
+        scene: Scene = inputs.scene
         if options.fov is not None or options.camera_height is not None:
             return "the camera is stated"
         if DEPTH in inputs.further or FRAMES in inputs.further:
             return "depth maps or frames are given"
-        if options.table is not None and options.table.names != TABLE.names:
+        if options.table is not None and options.table.names != scene.table.names:
             return "another label table is given"
         if options.look_ahead_seconds == 0:
             return "a look-ahead of 0 asks for the frames of a live session"
-        return None if has_classes_of_drives(self._whole_library.class_names) else "the model lacks some of its classes"
+        return None if scene.can_be_drawn_with(self._whole_library) else "the model lacks some of its classes"
 
     def _start(self, size: Size, options: Options, fps: float, look_ahead: int, inputs: Inputs | None = None) -> StreetSession:
         if not options.use_footage:
@@ -293,6 +298,17 @@ class StreetModel(Model):
             write_street(stream, checkpoints, destination)
         return stream.num_done, checkpoints.num_resumed
 
+    def _panels(self, frame: Translated, generated: np.ndarray, size: Size) -> dict[str, np.ndarray]:
+        assert isinstance(frame, StreetFrame)
+        assert self.table is not None
+        painting = frame.painting
+        return {
+            "map": overview.map_from_above(painting.drawing.plan, roles_of(self.table.names) == Role.FOLIAGE, size),
+            "depth": overview.depth_picture(painting.depth_m),
+            "surfaces": overview.surface_picture(painting.surfaces()),
+            "added": cv2.addWeighted(generated, _ADDED_GAIN, resize_image(painting.image, generated.shape[:2]), -_ADDED_GAIN, 128),
+        }
+
     def _details(self, inputs: Inputs, options: Options) -> Mapping[str, Any]:
         scene = self._scene_in_use(inputs, options)
         details = {
@@ -310,10 +326,10 @@ class StreetModel(Model):
         return {name: value for name, value in details.items() if value is not None}
 
 
-def _scene_of(inputs: Inputs) -> SceneFile | None:
+def _scene_of(inputs: Inputs) -> Scene | None:
     """Read the scene file beside the label maps. They can do without it, so a fault in it is only worth a warning."""
     try:
-        return scene_beside(inputs.main, inputs.further.get(INSTANCES))
+        return plugins.find("scene file")(inputs.main, inputs.further.get(INSTANCES))
     except InputError as error:
         log.warning("%s; the street is estimated from the label maps", error)
         return None

@@ -1,0 +1,25 @@
+"""The parts that a job adds to a room below it. That room asks for them by name, and imports them only when they are needed."""
+
+from __future__ import annotations
+
+import pkgutil
+from typing import Any, Literal
+
+Name = Literal["street model", "street library", "scene file", "canvas clips", "canvases", "ground truth"]
+
+_HOMES: dict[Name, str] = {
+    # For `inference`: what a model file becomes if it keeps photos of streets.
+    "street model": "vidgen.inference.street.model:StreetModel",
+    "street library": "vidgen.streets.library:Library",
+    # For `streets`: the true scene of a generated drive.
+    "scene file": "vidgen.data.drives.scene_file:scene_beside",
+    # For `training`: the clips that the street renderer makes.
+    "canvas clips": "vidgen.data.canvas_clips:paint_clips",
+    "canvases": "vidgen.data.legacy.canvases:Canvases",
+    "ground truth": "vidgen.data.rendered.truth.source:TruthSource",
+}
+
+
+def find(name: Name) -> Any:
+    """Import the class or function that is registered under a name."""
+    return pkgutil.resolve_name(_HOMES[name])

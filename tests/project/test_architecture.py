@@ -320,7 +320,7 @@ def test_nothing_new_builds_on_what_is_kept_for_stored_models(sources: list[Sour
 
     current = [source for source in sources if not is_kept(source.name)]
     users = {source.name for source in current if any(is_kept(item.target) for item in source.imports(KNOWN))}
-    assert users == {"vidgen.data.clips", "vidgen.data.street", "vidgen.training.preparation", "vidgen.vid2vid.kinds"}
+    assert users == {"vidgen.data.clips", "vidgen.data.street", "vidgen.vid2vid.kinds"}
 
 
 def test_the_recurrence_and_its_training_ask_for_no_kind_of_generator(sources: list[Source]) -> None:

@@ -13,8 +13,9 @@ from vidgen.data.canvas_shots import Layers, ShotPainter, choose_shots
 from vidgen.data.clips import Clips, Cut, join
 from vidgen.data.patch_matching import nearest_patch
 from vidgen.data.sequences import Sequence
-from vidgen.data.settings import DataSettings, Size
+from vidgen.data.settings import CanvasSettings, DataSettings, Size
 from vidgen.imaging import pixels
+from vidgen.media.labels import LabelTable
 from vidgen.progress import follow
 from vidgen.types import Batch, Condition, Stage
 
@@ -25,6 +26,23 @@ _NIGHT_SHARE, _FOG_SHARE, _SUN_SHARE = 0.1, 0.1, 0.1
 _NIGHT_GAINS, _NIGHT_TINT = (0.15, 0.7), 0.2
 _FOG_OPACITIES, _FOG_LEVELS = (0.2, 0.9), (140, 230)
 _SUN_GAINS = (1.2, 2.0)
+
+
+def paint_clips(
+    data: DataSettings,
+    canvas: CanvasSettings,
+    sequences: list[Sequence],
+    table: LabelTable | None,
+    size: Size,
+    *,
+    seed: int,
+    size_multiple: int,
+) -> CanvasClips:
+    """Paint the canvases for some of the sequences, at a (height, width)."""
+    painter = ShotPainter(canvas, data.root, sequences, table, size)
+    return CanvasClips(
+        data, sequences, painter, canvas.num_pairs, num_drills=canvas.num_drills, seed=seed, size_multiple=size_multiple
+    )
 
 
 class CanvasClips(Clips):

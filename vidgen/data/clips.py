@@ -13,7 +13,6 @@ import threading
 from collections import OrderedDict
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING
 
 import numpy as np
 import torch
@@ -25,10 +24,10 @@ from vidgen.data import augment
 from vidgen.data.camera_flow import CameraFlows
 from vidgen.data.conditions import ConditionBuilder, distances, sketch_layer
 from vidgen.data.label_errors import LabelErrors
-from vidgen.data.legacy.canvases import Canvases
 from vidgen.data.legacy.rough_copies import Roughness, imprecise_flow, rough_copy
 from vidgen.data.people import PeopleVariation
 from vidgen.data.reference_flow import CachedFlow, FlowFiles
+from vidgen.data.rendered_sources import Canvases, GroundTruth, Library
 from vidgen.data.sequences import Sequence, class_name, find_classes, find_sequences
 from vidgen.data.settings import DataSettings, Size, source_settings
 from vidgen.data.style_images import StyleView, as_style, draw_recoloring, recolor
@@ -38,12 +37,9 @@ from vidgen.imaging.edge_maps import EdgeMapOptions, edge_map
 from vidgen.imaging.outlines import freehand
 from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable
-from vidgen.streets.library import Library
+from vidgen.system import plugins
 from vidgen.types import Batch, Condition, FlowEstimator, Stage
 from vidgen.vid2vid.generators.street_hd.catalog import TRUTH_SOURCES
-
-if TYPE_CHECKING:
-    from vidgen.data.rendered.truth.source import TruthSource
 
 CONFIDENCE_THRESHOLD = 0.02
 """Reference flow is trusted where the squared difference of frame and warped predecessor, summed over channels, is below this."""
@@ -237,10 +233,8 @@ class Clips:
         return next((name for name in stage.mixture if name in TRUTH_SOURCES and name not in self._sources), None)
 
     @functools.cached_property
-    def _truth(self) -> TruthSource:
-        from vidgen.data.rendered.truth.source import TruthSource  # it imports the renderer
-
-        return TruthSource(self.settings.root, self._seed)
+    def _truth(self) -> GroundTruth:
+        return plugins.find("ground truth")(self.settings.root, self._seed)
 
     def _source(self, name: str) -> Clips:
         if name not in self._sources:

@@ -15,13 +15,11 @@ from flow.engines import Engine, create_engine
 from flow.engines import describe as describe_engine
 from flow.errors import FlowError
 from vidgen import translators
-from vidgen.data.canvas_clips import CanvasClips
-from vidgen.data.canvas_shots import ShotPainter
 from vidgen.data.clips import Clips
 from vidgen.data.excerpts import excerpts
-from vidgen.data.legacy.canvases import Canvases
 from vidgen.data.paired_clips import PairedClips
 from vidgen.data.reference_flow import CachedFlow, FlowFiles
+from vidgen.data.rendered_sources import Canvases
 from vidgen.data.sequences import Sequence as ClipSequence
 from vidgen.data.sequences import find_classes, find_sequences, find_table
 from vidgen.data.survey.pair_checks import check_pairs
@@ -29,6 +27,7 @@ from vidgen.errors import ConfigError, VidgenError
 from vidgen.media.labels import LabelTable
 from vidgen.networks.features import Vgg19Features
 from vidgen.runtime import Runtime
+from vidgen.system import plugins
 from vidgen.system.threads import in_order
 from vidgen.training import parallel, preflight, run
 from vidgen.training import settings as run_settings
@@ -186,15 +185,12 @@ def _training_clips(
     data, canvas, seed = run_settings.data_as_learned(settings), settings.data.condition.canvas, settings.train.seed
     if canvas is not None and canvas.library is not None:
         canvas = canvas.model_copy(update={"num_photos": 1, "num_pairs": 1, "num_drills": 0}) if dry_run else canvas
-        painter = ShotPainter(canvas, data.root, sequences, table, size)
-        return CanvasClips(
-            data, sequences, painter, canvas.num_pairs, num_drills=canvas.num_drills, seed=seed, size_multiple=size_multiple
-        )
+        return plugins.find("canvas clips")(data, canvas, sequences, table, size, seed=seed, size_multiple=size_multiple)
     if data.paired_video is not None:
         return PairedClips(data, sequences, seed=seed, size_multiple=size_multiple)
-    canvases = None
+    canvases: Canvases | None = None
     if canvas is not None and not dry_run:
-        canvases = Canvases(canvas, sequences, table, size)
+        canvases = plugins.find("canvases")(canvas, sequences, table, size)
         sequences = sequences if data.condition.has_rough_copies else canvases.training_pairs()
     elif data.max_kept_frames is not None and not dry_run:
         largest = (round(size[0] * data.enlarge), round(size[1] * data.enlarge))

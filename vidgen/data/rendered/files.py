@@ -10,26 +10,18 @@ Flow and occlusion lead into the previous frame, so their numbers begin with 1.
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping
-from contextlib import ExitStack
+from collections.abc import Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
-
-import numpy as np
+from typing import Any
 
 from vidgen import durable
 from vidgen.errors import OutputError
-from vidgen.media import images, paths
-
-if TYPE_CHECKING:
-    from vidgen.data.rendered.pairs import Pair
+from vidgen.media import paths
 
 DESCRIPTION, TABLE_FILE = "drives.json", "labels.table.json"
 KINDS = ("images", "labels", "instances", "flow", "occlusion")
 _FORMAT = "rendered drives 1"
 _VALIDATION_PERIOD = 10
-_MAX_FLOW_PX = 511
-"""KITTI's format holds no more."""
 
 
 def split_of(number: int) -> str:
@@ -72,24 +64,3 @@ def begin(root: Path, options: Mapping[str, Any]) -> None:
 def is_written(split: Path, name: str) -> bool:
     """Tell whether a drive is complete. Each of its folders appears whole or not at all."""
     return all((split / kind / name).is_dir() for kind in KINDS)
-
-
-def write_drive(split: Path, name: str, pairs: Iterable[Pair]) -> None:
-    """Write the frames and maps of a drive, one frame at a time."""
-    import torch
-
-    from flow.files import write_flow
-
-    with durable.together(), ExitStack() as stack:
-        folders = {kind: stack.enter_context(durable.replacing(split / kind / name)) for kind in KINDS}
-        for folder in folders.values():
-            durable.operations.make_folder(folder)
-        for number, pair in enumerate(pairs):
-            file = f"{number:05}.png"
-            maps = {"images": pair.image, "labels": pair.labels, "instances": pair.instances}
-            if number:
-                flow = pair.flow.clip(-_MAX_FLOW_PX, _MAX_FLOW_PX)
-                maps["occlusion"] = np.uint8(255) * (pair.is_occluded | (flow != pair.flow).any(axis=2))
-                write_flow(folders["flow"] / file, torch.from_numpy(flow).permute(2, 0, 1))
-            for kind, pixels in maps.items():
-                durable.operations.write(folders[kind] / file, images.encode_png(pixels, fast=True))

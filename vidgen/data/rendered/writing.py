@@ -4,14 +4,20 @@ from __future__ import annotations
 
 import itertools
 import logging
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import ExitStack
 from pathlib import Path
 
+import numpy as np
+import torch
+
+from flow.files import write_flow
 from vidgen import durable, progress
 from vidgen.data.rendered import files
 from vidgen.data.rendered.pairs import Pair
 from vidgen.data.rendered.shots import GeneratedShot, LabeledShot
 from vidgen.errors import InputError
+from vidgen.media import images
 from vidgen.media.frames import list_sources, open_source
 from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable
@@ -21,6 +27,8 @@ from vidgen.streets.library import Library
 log = logging.getLogger(__name__)
 
 Shot = GeneratedShot | LabeledShot
+_MAX_FLOW_PX = 511
+"""KITTI's format holds no more."""
 
 
 def labeled_shots(folder: Path, table: LabelTable, size: tuple[int, int], seed: int) -> dict[str, LabeledShot]:
@@ -57,7 +65,24 @@ def complete(root: Path, groups: Sequence[Mapping[str, Shot]], library: Library,
                 update(next(num_done))
 
         for split, name, shot in missing:
-            files.write_drive(root / split, name, rendered(shot))
+            _write_drive(root / split, name, rendered(shot))
 
     splits = [split for split, *_ in drives]
     return {"train": splits.count("train"), "val": splits.count("val"), "frames": sum(shot.num_frames for *_, shot in drives)}
+
+
+def _write_drive(split: Path, name: str, pairs: Iterable[Pair]) -> None:
+    """Write the frames and maps of a drive, one frame at a time."""
+    with durable.together(), ExitStack() as stack:
+        folders = {kind: stack.enter_context(durable.replacing(split / kind / name)) for kind in files.KINDS}
+        for folder in folders.values():
+            durable.operations.make_folder(folder)
+        for number, pair in enumerate(pairs):
+            file = f"{number:05}.png"
+            maps = {"images": pair.image, "labels": pair.labels, "instances": pair.instances}
+            if number:
+                flow = pair.flow.clip(-_MAX_FLOW_PX, _MAX_FLOW_PX)
+                maps["occlusion"] = np.uint8(255) * (pair.is_occluded | (flow != pair.flow).any(axis=2))
+                write_flow(folders["flow"] / file, torch.from_numpy(flow).permute(2, 0, 1))
+            for kind, pixels in maps.items():
+                durable.operations.write(folders[kind] / file, images.encode_png(pixels, fast=True))

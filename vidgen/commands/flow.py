@@ -244,6 +244,7 @@ class Table(Task):
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Measure on all pairs with known flow; see `vidgen.evaluation.flow_table`."""
+        from vidgen.data.street_pairs import held_out_pairs
         from vidgen.evaluation.flow_table import table
 
         return table(
@@ -251,7 +252,7 @@ class Table(Task):
             weights=self.engine_weights,
             middlebury=self.middlebury,
             motorcycle=self.motorcycle,
-            num_streets=self.num_streets,
+            streets=held_out_pairs(self.num_streets),
         )
 
     def to_text(self, result: dict[str, Any]) -> str:

@@ -19,6 +19,8 @@ from vidgen.media.sampling import spread_over
 
 _MOST_RENDERED_PAIRS = 1000
 """They are held in memory: 1.4 GB at 512x256."""
+_FIRST_HELD_OUT_SEED, _HELD_OUT_SIZE = 100_000, (256, 512)
+_FIRST_FRAME, _PAIRS_PER_STREET = 40, 2
 _PALETTE = np.array([color for _, color in CLASSES], np.uint8)
 
 
@@ -98,3 +100,9 @@ def training_streets(num_streets: int, min_height: int, min_width: int) -> Itera
             variety=random.uniform(0.2, 0.9),
             speed=speed,
         )
+
+
+def held_out_pairs(num_streets: int) -> Iterator[tuple[str, KnownPair]]:
+    """Yield `street_pairs` of streets that no training has seen."""
+    for number in range(num_streets):
+        yield from street_pairs(Street(_FIRST_HELD_OUT_SEED + number, *_HELD_OUT_SIZE), _FIRST_FRAME, _PAIRS_PER_STREET)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -15,8 +15,6 @@ from flow.engines import Engine, create_engine, describe
 from flow.synthetic import KnownPair, Scenes
 from flow.warp import warp
 from vidgen import progress
-from vidgen.data.street import Street
-from vidgen.data.street_pairs import street_pairs
 from vidgen.errors import MissingExtraError
 from vidgen.evaluation.known_flow import KnownFlow, mean_scores, measure, read_pairs
 from vidgen.imaging.pixels import to_tensor
@@ -27,8 +25,6 @@ log = logging.getLogger(__name__)
 ENGINES = ("dis", "dis-fast", "farneback", "learned")
 
 _FIRST_HELD_OUT_SEED = 100_000
-_STREET_SIZE = (256, 512)
-_FIRST_FRAME, _PAIRS_PER_STREET = 40, 2
 _LARGE_SIZE = (448, 1024)
 _NUM_TIMINGS = 3
 _CLOSED_PIXELS = 0.5
@@ -40,7 +36,7 @@ def table(
     weights: Path | None = None,
     middlebury: Path | None = None,
     motorcycle: bool = False,
-    num_streets: int = 6,
+    streets: Iterable[tuple[str, KnownPair]] = (),
     num_scenes: int = 24,
 ) -> dict[str, Any]:
     """Measure engines on all data with known flow.
@@ -50,7 +46,7 @@ def table(
         weights: for the engine "learned"; None for those included.
         middlebury: folder of pairs for `read_pairs`; None to leave it out.
         motorcycle: also measure the stereo pair of scikit-image (motions of 7 to 60 pixels).
-        num_streets: number of procedural streets that no training has seen; each as frames, as label maps and as line art.
+        streets: pairs of street frames that no training has seen, each with the name of its look.
         num_scenes: number of layered scenes: as many flat ones for the scores as textured ones for the behavior.
 
     Returns:
@@ -64,7 +60,7 @@ def table(
         MissingExtraError: scikit-image is needed but not installed.
         flow.errors.FlowError: an engine cannot be used.
     """
-    sets = _sets(middlebury, motorcycle, num_streets, num_scenes)
+    sets = _sets(middlebury, motorcycle, streets, num_scenes)
     made = {name: create_engine(name, path=weights if name == "learned" else None) for name in engines}
     return {
         "engines": {name: describe(name, weights if name == "learned" else None) for name in engines},
@@ -95,14 +91,14 @@ def as_text(result: Mapping[str, Any]) -> str:
     return "\n".join([lines[0], "|" + "---|" * len(rows[0]), *lines[1:], "", *result["engines"].values()])
 
 
-def _sets(middlebury: Path | None, motorcycle: bool, num_streets: int, num_scenes: int) -> dict[str, list[KnownFlow]]:
+def _sets(
+    middlebury: Path | None, motorcycle: bool, streets: Iterable[tuple[str, KnownPair]], num_scenes: int
+) -> dict[str, list[KnownFlow]]:
     sets: dict[str, list[KnownFlow]] = {}
     if middlebury is not None:
         sets["Middlebury"] = list(read_pairs(middlebury).values())
-    for number in range(num_streets):
-        street = Street(_FIRST_HELD_OUT_SEED + number, *_STREET_SIZE)
-        for look, pair in street_pairs(street, _FIRST_FRAME, _PAIRS_PER_STREET):
-            sets.setdefault(f"street {look}", []).append(_to_tensors(pair))
+    for look, pair in streets:
+        sets.setdefault(f"street {look}", []).append(_to_tensors(pair))
     flat = Scenes(192, 256, flat_share=1, seed=_FIRST_HELD_OUT_SEED).batch(0, num_scenes)
     sets["flat layers"] = list(zip(*(part.split(1) for part in (flat.first, flat.second, flat.flow, flat.visible)), strict=True))
     if motorcycle:

@@ -14,6 +14,9 @@ if TYPE_CHECKING:  # declarations of inputs and stages do not need torch
     import torch
     from torch import Tensor, nn
 
+Size: TypeAlias = tuple[int, int]
+"""(height, width) in pixels."""
+
 Losses: TypeAlias = "dict[str, Tensor]"
 """Weighted scalars by name; the sum is minimized and each is logged."""
 

@@ -20,18 +20,18 @@ import numpy as np
 from vidgen.data import layouts, shards, wildcards
 from vidgen.data.settings import MAX_UPSCALE, DataSettings, FileInput, label_table, parse_range, source_settings
 from vidgen.data.sizes import upscale_between
-from vidgen.data.stills import HalfSource, Side, find_stills, is_excluded, match_names, read_excluded, several_drawings
+from vidgen.data.stills import HalfSource, Side, class_name, find_stills, is_excluded, match_names, read_excluded, several_drawings
 from vidgen.errors import ConfigError, InputError, VidgenError
 from vidgen.imaging import conditions
-from vidgen.media import images, video
 from vidgen.media import paths as names_of
+from vidgen.media import video
 from vidgen.media.folders import videos_in
 from vidgen.media.frames import Frame, FrameSource, MappedSource, list_sources, open_source
 from vidgen.media.images import GRAY_LEVELS
 from vidgen.media.label_images import Palettes
 from vidgen.media.label_reports import LabelReport
 from vidgen.media.labels import IDS_ALL_THE_SAME, LabelTable
-from vidgen.media.numbering import check_same_numbers
+from vidgen.media.partners import ONE_SIZE, check_numbers, check_partners, describe_size, rotation_hint
 from vidgen.media.places import LABELS_MARK, is_generated
 
 log = logging.getLogger(__name__)
@@ -43,7 +43,6 @@ _FOLDER_KEYS = {
     "instances": "data.condition.instances",
     "sketch": "data.condition.sketch.folder",
 }
-_ONE_SIZE = "matching frames must have equal sizes"
 
 
 @dataclass(frozen=True)
@@ -112,9 +111,9 @@ class Sequence:
         target = frames["target"]
         for partner in (frames[name] for name in self.inputs):
             if upscale_between(partner.pixels.shape, target.pixels.shape) != self.upscale:
-                sizes = _size(partner.pixels.shape), _size(target.pixels.shape)
-                turned = _turned([Path(partner.name), Path(target.name)], partner.pixels.shape, target.pixels.shape)
-                raise InputError(f"{partner.name}: is {sizes[0]}, but {target.name} is {sizes[1]}; {_ONE_SIZE}", hint=turned)
+                sizes = describe_size(partner.pixels.shape), describe_size(target.pixels.shape)
+                turned = rotation_hint([Path(partner.name), Path(target.name)], partner.pixels.shape, target.pixels.shape)
+                raise InputError(f"{partner.name}: is {sizes[0]}, but {target.name} is {sizes[1]}; {ONE_SIZE}", hint=turned)
         return frames
 
 
@@ -255,11 +254,6 @@ def _chosen(settings: DataSettings, found: Mapping[str, Mapping[str, Path]]) -> 
     return result
 
 
-def class_name(name: str) -> str:
-    """The class of a still: the name of its folder, or ""."""
-    return name.rpartition("/")[0].partition("/")[0]
-
-
 def find_classes(settings: DataSettings, sequences: Listed[Sequence]) -> DataSettings:
     """The settings with the names of the classes filled in, if any.
 
@@ -337,50 +331,16 @@ def _check_ratio(given: FrameSource, target: FrameSource, wanted: int) -> None:
     found = upscale_between(given.size, target.size)
     if found == wanted:
         return
-    sizes = f"{given.name}: is {_size(given.size)}, but {target.name} is {_size(target.size)}"
+    sizes = f"{given.name}: is {describe_size(given.size)}, but {target.name} is {describe_size(target.size)}"
     if found is not None:
         raise InputError(f"{sizes}; that is a ratio of {found}, but all pairs must have that of data.upscale, which is {wanted}")
-    hint = _turned([*given.paths[:1], *target.paths[:1]], given.size, target.size)
+    hint = rotation_hint([*given.paths[:1], *target.paths[:1]], given.size, target.size)
     if upscale_between(target.size, given.size):
         hint = "the input is the larger one; are they swapped?"
     down, across = np.divide(target.size, given.size)
     ratio = f"{across:.4g}" if down == across else f"{across:.4g} in width and {down:.4g} in height"
-    allowed = f"{_ONE_SIZE}, or a target that is exactly 2, 3 or {MAX_UPSCALE} times as wide and as high"
+    allowed = f"{ONE_SIZE}, or a target that is exactly 2, 3 or {MAX_UPSCALE} times as wide and as high"
     raise InputError(f"{sizes}, a ratio of {ratio}; {allowed}", hint=hint)
-
-
-def check_partners(sources: Listed[FrameSource]) -> None:
-    """Check that sources match, as far as possible without counting or decoding frames.
-
-    Raises:
-        InputError: sizes or numbers of frames differ.
-    """
-    first = sources[0]
-    check_numbers(sources)
-    for other in sources[1:]:
-        if other.size != first.size:
-            turned = _turned([*other.paths[:1], *first.paths[:1]], other.size, first.size)
-            raise InputError(
-                f"{other.name}: is {_size(other.size)}, but {first.name} is {_size(first.size)}; {_ONE_SIZE}", hint=turned
-            )
-
-
-def _turned(files: Listed[Path], size: Listed[int], other: Listed[int]) -> str | None:
-    """A hint if sizes differ because only one image has an EXIF rotation."""
-    file = next((file for file in files if images.is_image(file) and images.is_turned(file)), None)
-    if file is None or (size[0], size[1]) != (other[1], other[0]):
-        return None
-    return f"{names_of.display(file)} has an EXIF rotation; rotate its partners as well, or save it without EXIF data"
-
-
-def check_numbers(sources: Listed[FrameSource]) -> None:
-    """Check that the numbers of frame files match, including gaps. Those of a renumbered sequence get a warning.
-
-    Raises:
-        InputError: a numbered file has no partner.
-    """
-    for other in sources[1:]:
-        check_same_numbers(sources[0].name, sources[0].paths, other.name, other.paths)
 
 
 def _check_counts(sources: Listed[FrameSource]) -> None:
@@ -627,7 +587,3 @@ def _mention_crops(sequences: list[Sequence]) -> None:
         *worst.size[::-1],
         f"; {len(cropped)} of {len(sequences)} sequences are cropped, and none more than this one" if len(cropped) > 1 else "",
     )
-
-
-def _size(shape: Listed[int]) -> str:
-    return f"{shape[1]}x{shape[0]}"

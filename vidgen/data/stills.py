@@ -179,3 +179,8 @@ class HalfSource(MappedSource):
     def change(self, pixels: np.ndarray) -> np.ndarray:
         middle = self.size[1]
         return np.ascontiguousarray(pixels[:, :middle] if self._side == "left" else pixels[:, middle:])
+
+
+def class_name(name: str) -> str:
+    """The class of a still: the name of its folder, or ""."""
+    return name.rpartition("/")[0].partition("/")[0]

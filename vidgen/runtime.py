@@ -14,7 +14,6 @@ from torch import Tensor, nn
 
 from vidgen.errors import ConfigError
 from vidgen.networks.fast_convolution import accelerate
-from vidgen.networks.trainable_convolution import accelerate_training
 from vidgen.system import cpus, tuning
 
 log = logging.getLogger(__name__)
@@ -123,8 +122,6 @@ class Runtime:
 
     def prepare(self, module: nn.Module) -> nn.Module:
         """Move to the device in channels_last layout, which the convolution kernels prefer."""
-        if self.device.type == "cpu" and not self.use_bf16:
-            accelerate_training(module)
         return module.to(self.device).to(memory_format=torch.channels_last)
 
     def prepare_for_use(self, module: nn.Module) -> nn.Module:

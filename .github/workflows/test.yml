@@ -21,5 +21,5 @@ jobs:
       - run: python -m pytest -n 2 --dist loadfile
         if: runner.os != 'Windows'
       # Many other tests fork, or send POSIX signals.
-      - run: python -m pytest tests/system/test_platforms.py tests/kernels/test_against_torch.py tests/compatibility/test_stored_files.py tests/translators/test_vid2vid_parity.py
+      - run: python -m pytest tests/system/test_platforms.py tests/kernels tests/compatibility/test_stored_files.py tests/translators/test_vid2vid_parity.py
         if: runner.os == 'Windows'

@@ -1,4 +1,4 @@
-"""The faster algorithms give the results of torch's convolution."""
+"""The shortcuts of inference give the results of torch's convolution."""
 
 import copy
 
@@ -7,29 +7,24 @@ import torch
 from torch import nn
 
 from flow.warp import warp
-from vidgen.kernels import compiler, winograd
+from vidgen.kernels import choice
 from vidgen.networks import fast_convolution as fast
+from vidgen.networks import onednn
 from vidgen.networks.compact import CompactGenerator, LabelWindow
 from vidgen.networks.compact_layers import Sum
-from vidgen.networks.encoding import IdWindow, instance_edges, one_hot
-from vidgen.networks.layers import halve, tiles_of
+from vidgen.networks.encoding import one_hot
+from vidgen.networks.layers import tiles_of
 from vidgen.vid2vid.blocks.anchor import Anchor
 from vidgen.vid2vid.generators.compact import ClipGenerator, PastRules
 from vidgen.vid2vid.generators.published import CompositeGenerator
 from vidgen.vid2vid.recurrence import compose
 
-pytestmark = pytest.mark.skipif(not compiler.is_supported(), reason="kernels need AVX2, on Linux or Windows")
-
-
-@pytest.fixture(params=["apart", "together"])
-def either_schedule(request, monkeypatch, checked_kernels):
-    monkeypatch.setattr(winograd, "_HEAVY_BYTES", 0 if request.param == "together" else 1 << 30)
+pytestmark = pytest.mark.skipif(not (onednn.is_available() and choice.is_wanted()), reason="needs oneDNN on x86, and kernels")
 
 
 @pytest.fixture(autouse=True)
-def _narrow_layers_use_winograd_on_any_processor(monkeypatch):
-    monkeypatch.setattr(winograd, "_WIDE", 8)
-    monkeypatch.setattr(compiler, "LEAST_VALUES", 0)
+def _kernels_take_small_tensors(monkeypatch):
+    monkeypatch.setattr(choice, "LEAST_VALUES", 0)
 
 
 def _pair(inputs, outputs, side, **options):
@@ -46,44 +41,27 @@ def _assert_same(plain, quick, x):
         torch.testing.assert_close(quick(x), plain(x), atol=5e-5, rtol=0)
 
 
-SIZES = [(16, 16), (61, 47), (4, 131), (150, 90)]
+@pytest.mark.parametrize("size", [(16, 16), (61, 47), (4, 131)])
+@pytest.mark.parametrize(("layer", "options"), [((48, 40, 3), {}), ((8, 5, 1), {}), ((8, 5, 3), {"stride": 2, "bias": False})])
+def test_any_size_and_stride_gives_the_same_result(layer, options, size):
+    _assert_same(*_pair(*layer, **options), torch.randn(2, layer[0], *size))
 
 
-@pytest.mark.parametrize("size", SIZES)
 @pytest.mark.parametrize(
-    ("layer", "options", "kind"),
-    [
-        ((48, 40, 3), {}, fast.Winograd),
-        ((48, 40, 3), {"padding_mode": "reflect", "bias": False}, fast.Winograd),
-        ((160, 168, 3), {"stride": 2}, fast.StridedWinograd),
-        ((160, 168, 3), {"stride": 2, "padding_mode": "reflect"}, fast.StridedWinograd),
-        ((8, 5, 1), {}, fast.Packed),
-        ((8, 5, 3), {"stride": 2, "bias": False}, fast.Packed),
-    ],
+    ("layer", "options"), [((8, 8, 3), {"padding_mode": "reflect"}), ((8, 8, 3), {"groups": 2}), ((512, 512, 3), {})]
 )
-@pytest.mark.mostly_long
-def test_any_size_and_padding_gives_the_same_result(layer, options, kind, size, either_schedule):
-    plain, quick = _pair(*layer, **options)
-    assert type(quick) is kind
-    _assert_same(plain, quick, torch.randn(2, layer[0], *size))
-
-
-@pytest.mark.long
-def test_a_transposed_convolution_gives_the_same_result_as_sizes_change(either_schedule):
-    plain = nn.ConvTranspose2d(168, 160, 3, 2, 1, 1)
-    quick = copy.deepcopy(plain)
-    fast.accelerate(quick)
-    assert type(quick) is fast.TransposedWinograd
-    for size in SIZES:
-        _assert_same(plain, quick, torch.randn(1, 168, *size))
-    with torch.inference_mode():
-        assert quick(torch.randn(1, 168, 16, 16), output_size=(31, 31)).shape[-2:] == (31, 31)
+def test_unusual_and_large_layers_stay_as_they_are(layer, options):
+    assert type(_pair(*layer, **options)[1]) is nn.Conv2d
 
 
 def test_a_small_layer_that_the_levels_of_a_pyramid_share_is_prepared_once_for_each(monkeypatch):
-    (plain, quick), prepared_sides = _pair(8, 8, 1), []
-    prepare = quick.prepare
-    monkeypatch.setattr(quick, "prepare", lambda height, width: prepared_sides.append(height) or prepare(height, width))
+    (plain, quick), prepared_sides, packed = _pair(8, 8, 1), [], onednn.packed
+
+    def counted(weight, bias, size, **options):
+        prepared_sides.append(size[0])
+        return packed(weight, bias, size, **options)
+
+    monkeypatch.setattr(onednn, "packed", counted)
     for side in (12, 24, 48, 12, 24, 48, 16, 12):
         _assert_same(plain, quick, torch.randn(1, 8, side, side))
     assert prepared_sides == [12, 24, 48, 16, 12], "a fourth size displaces the others"
@@ -128,15 +106,6 @@ def test_tiles_keep_every_bit_of_any_view(side, dtype):
         assert torch.equal(tiles_of(view, side), nn.functional.pixel_unshuffle(view, side).permute(0, 2, 3, 1))
 
 
-@pytest.mark.parametrize("change", [torch.clone, halve, torch.zeros_like, torch.randn_like])
-def test_borders_suffice_for_hard_soft_and_empty_labels_and_images_are_convolved_whole(change):
-    plain, quick = _pair(30, 8, 7, padding_mode="reflect")
-    labels = torch.randint(-1, 30, (2, 4, 37)).repeat_interleave(50, 1)
-    labels[:, 1, 0] = labels[:, -2, -1] = 3
-    assert type(quick) is fast.ByBorders
-    _assert_same(plain, quick, change(one_hot(labels, 30)))
-
-
 def test_new_weights_take_effect_and_training_is_untouched():
     (plain, quick), x = _pair(96, 96, 3), torch.randn(1, 96, 16, 16)
     _assert_same(plain, quick, x)
@@ -147,13 +116,6 @@ def test_new_weights_take_effect_and_training_is_untouched():
         nn.init.ones_(layer.bias)
     _assert_same(plain, quick, x)
     assert torch.equal(quick(x), plain(x))
-
-
-def test_transformed_weights_stay_within_their_memory(monkeypatch):
-    layers = nn.Sequential(*(nn.Conv2d(96, 96, 3, padding=1) for _ in range(3)))
-    monkeypatch.setattr(fast, "_EXTRA_BYTES", 9 * layers[0].weight.nbytes)
-    fast.accelerate(layers)
-    assert [type(layer) for layer in layers] == [fast.Winograd, fast.Winograd, nn.Conv2d]
 
 
 def test_the_compact_generator_draws_the_same_image():
@@ -195,7 +157,6 @@ def test_a_sum_is_narrowed_within_its_layers_and_follows_new_weights(size):
     (wide, quick_wide), (small, quick_small), (narrow, quick_narrow) = _pair(48, 48, 3), _pair(8, 48, 1), _pair(48, 16, 1)
     start, x, y = (torch.randn(2, channels, *size) for channels in (48, 48, 8))
     pending = Sum(start).plus(quick_wide, x).plus(quick_small, y)
-    assert (type(quick_wide), type(quick_small)) == (fast.Winograd, fast.Packed)
     for _ in range(2):
         with torch.inference_mode():
             torch.testing.assert_close(pending.narrowed(quick_narrow), narrow(start + wide(x) + small(y)), atol=5e-5, rtol=0)
@@ -222,15 +183,3 @@ def test_the_published_generator_draws_the_same_first_frame(num_classes):
         before = network(condition, torch.zeros(1, 6, 64, 64)).image
         fast.accelerate(network)
         torch.testing.assert_close(network(condition, torch.zeros(1, 6, 64, 64)).image, before, atol=2e-3, rtol=0)
-
-
-@pytest.mark.parametrize("block", [1, 20])
-def test_a_window_of_ids_gives_the_result_of_its_one_hot_channels(block):
-    plain, quick = _pair(2 * 16, 8, 7, padding_mode="reflect")
-    labels = torch.randint(-1, 15, (2, 2, 40 // block, 33)).repeat_interleave(block, 2)
-    edges = instance_edges(labels[:, :, :1].expand_as(labels))
-    window = IdWindow(torch.cat([labels[:, :, None], edges], dim=2).flatten(1, 2), 2, 15)
-    with torch.inference_mode():
-        expected = plain(torch.cat([one_hot(labels, 15), edges], dim=2).flatten(1, 2))
-        for conv in (plain, quick):
-            torch.testing.assert_close(fast.convolve_window(conv, window), expected, atol=5e-5, rtol=0)

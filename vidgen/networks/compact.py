@@ -19,7 +19,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from vidgen.networks.compact_embedding import Embedding, LabelWindow, Unembedded
+from vidgen.networks.compact_embedding import Embedding, LabelWindow
 from vidgen.networks.compact_layers import SLOPE, Decoder, Hint, LeanTail, Sum, Tail, coordinates
 from vidgen.networks.fast_convolution import convolved
 from vidgen.networks.layers import beside
@@ -142,16 +142,16 @@ class CompactLayers(nn.Module):
         """Return the noise that stays where it is on the screen."""
         return lambda level, like: tiled_noise(self.noise[level], like, shift)
 
-    def embed(self, condition: Tensor | LabelWindow) -> Tensor | Unembedded:
+    def embed(self, condition: Tensor | LabelWindow) -> Tensor:
         """Embed the last frame of a window."""
-        return self.embedding.present_for_kernels(condition) if self.lean else self.embedding.present(condition)
+        return self.embedding.present(condition)
 
-    def modulate(self, present: Tensor | Unembedded, noise: Noise, place: Tensor | None = None) -> list[Tensor]:
+    def modulate(self, present: Tensor, noise: Noise, place: Tensor | None = None) -> list[Tensor]:
         """Compute the features of the condition at 1/2, 1/4, ... of the size, [N,modulation_channels,h,w] each."""
         modulations = []
         coarse = present
         for level, layer in enumerate(self.condition_layers, start=1):
-            coarse = coarse.halved() if isinstance(coarse, Unembedded) else F.avg_pool2d(coarse, 2)
+            coarse = F.avg_pool2d(coarse, 2)
             if isinstance(layer, nn.Identity):  # a level without blocks
                 modulations.append(coarse)
                 continue
@@ -160,7 +160,7 @@ class CompactLayers(nn.Module):
         return modulations
 
     def decode(
-        self, present: Tensor | Unembedded, modulations: list[Tensor], hints: list[Tensor], noise: Noise, past: Tensor | None = None
+        self, present: Tensor, modulations: list[Tensor], hints: list[Tensor], noise: Noise, past: Tensor | None = None
     ) -> Decoded:
         """Draw from the coarsest level up to the pixels.
 
@@ -175,7 +175,7 @@ class CompactLayers(nn.Module):
         if self.foreground_tail is not None:  # both tails read them
             features = Sum(features.total())
 
-        fine_noise = noise(0, present.extras if isinstance(present, Unembedded) else present)
+        fine_noise = noise(0, present)
         pixels = (present, fine_noise) if past is None else (present, fine_noise, past)
         image, repair = self.tail(features, modulations, pixels, hints[0] if hints else None)
         if self.foreground_tail is None:

@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import dataclass
 
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from vidgen.kernels import compiler, lookups, subpixels
 from vidgen.networks.encoding import tile_averages
-from vidgen.networks.layers import autocast_dtype, is_plain_inference
+from vidgen.networks.layers import autocast_dtype
 
 
 @dataclass(frozen=True)
@@ -27,35 +25,6 @@ class LabelWindow:
     extras: Tensor | None = None
 
 
-@dataclass(frozen=True)
-class Unembedded:
-    """A frame of the condition for kernels, which embed it as they read it: `table[labels] + matrix @ extras`.
-
-    Attributes:
-        labels, table: int64 [N,H,W] and [classes+1,E]; see `vidgen.kernels.lookups`.
-        extras, matrix: [N,num_extras,H,W] and [E,num_extras].
-    """
-
-    labels: Tensor
-    table: Tensor
-    extras: Tensor
-    matrix: Tensor
-
-    def halved(self) -> Tensor:
-        """Its embedding at half the size, [N,E,H/2,W/2]."""
-        result = lookups.pooled(self.labels[:, None], self.table, 2)
-        if self.matrix.numel():
-            result += F.linear(F.avg_pool2d(self.extras, 2).movedim(1, -1), self.matrix).movedim(-1, 1)
-        return result
-
-    def read_by(self, layer: nn.Conv2d, further: Sequence[Tensor], plus: Tensor, slope: float) -> Tensor:
-        """A 2x2 layer on its embedding and `further` planes; see `vidgen.kernels.subpixels.read`."""
-        assert layer.bias is not None
-        own, others = layer.weight.tensor_split([len(self.matrix)], dim=1)
-        weight = torch.cat([own, torch.einsum("oeab,ec->ocab", own, self.matrix), others], dim=1)
-        return subpixels.read(plus, self.labels, self.table, torch.cat([self.extras, *further], dim=1), weight, layer.bias, slope)
-
-
 class Embedding(nn.Conv2d):
     """A learned vector per class plus a linear map of the extras, for windows with one-hot channels or with ids."""
 
@@ -69,23 +38,6 @@ class Embedding(nn.Conv2d):
             return self(self.frames(condition)[:, -1].contiguous(memory_format=torch.channels_last))
         return self._looked_up(condition.labels[:, -1], None if condition.extras is None else self.present_extras(condition))
 
-    def present_for_kernels(self, condition: Tensor | LabelWindow) -> Tensor | Unembedded:
-        """The same, but not yet embedded if kernels can do that."""
-        if not self._suits_kernels(condition):
-            return self.present(condition)
-        if isinstance(condition, Tensor):
-            extras, matrix = self.frames(condition)[:, -1], self.weight[:, :, 0, 0]
-            return Unembedded(torch.full_like(extras[:, 0], -1, dtype=torch.int64), self._table(), extras, matrix)
-        labels, matrix = condition.labels[:, -1], self.weight[:, self.num_labels :, 0, 0]
-        extras = condition.labels[:, :0].float() if condition.extras is None else self.present_extras(condition)
-        return Unembedded(labels.long(), self._table(), extras, matrix)
-
-    def _suits_kernels(self, condition: Tensor | LabelWindow) -> bool:
-        if not is_plain_inference() or autocast_dtype(self.weight) is not None:
-            return False
-        given = condition if isinstance(condition, Tensor) else condition.labels
-        return compiler.suit(self.weight.new_empty(()).expand(self.out_channels, *given.shape[-2:]))
-
     def present_extras(self, condition: Tensor | LabelWindow) -> Tensor:
         """The extras of the last frame of a window, [N,num_extras,H,W]."""
         if isinstance(condition, Tensor):
@@ -97,8 +49,6 @@ class Embedding(nn.Conv2d):
         """The embedded window averaged over tiles, [N,T*E,H/side,W/side]. Embedding is linear, so averages may come first."""
         if isinstance(condition, Tensor):
             averages = self.frames(F.avg_pool2d(condition, side)).flatten(0, 1)
-        elif condition.extras is None and self._suits_kernels(condition):
-            return lookups.pooled(condition.labels.long(), self._table(), side)
         else:
             labels = condition.labels.flatten(0, 1)
             extras = None if condition.extras is None else self.frames(condition.extras).flatten(0, 1)

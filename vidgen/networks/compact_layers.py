@@ -11,9 +11,7 @@ from einops import rearrange
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from vidgen.kernels.language import LANES
-from vidgen.networks.compact_embedding import Unembedded
-from vidgen.networks.fast_convolution import Divisible, convolved
+from vidgen.networks.fast_convolution import Packed, convolved
 from vidgen.networks.layers import InstanceNorm, beside, is_plain_inference, tiles_of
 
 SLOPE = 0.2
@@ -21,9 +19,8 @@ _HEAD_GAIN = 0.25
 """Factor on the output of the lean tail, which keeps its steps small at the learning rates that Muon needs."""
 MAX_REPAIR = 0.2
 """Largest detail that is added to the warped past, in units of the -1..1 range."""
-
-Pixels = tuple[Tensor | Unembedded, *tuple[Tensor, ...]]
-"""What a tail sees at full size: the condition, then further planes."""
+_LEAST_MIXED_CHANNELS = 8
+"""A convolution with fewer outputs is no faster."""
 
 
 class Sum(NamedTuple):
@@ -45,9 +42,9 @@ class Sum(NamedTuple):
 
     def narrowed(self, narrow: nn.Module) -> Tensor:
         """A 1x1 layer on the sum. Both are linear, so a layer that can takes it into its weights and computes fewer channels."""
-        fast = [(layer, x) for layer, x in self.terms if isinstance(layer, Divisible) and layer.applies(x)]
+        fast = [(layer, x) for layer, x in self.terms if isinstance(layer, Packed) and layer.applies(x)]
         assert isinstance(narrow, nn.Conv2d)
-        if len(fast) < len(self.terms) or narrow.out_channels < LANES:
+        if len(fast) < len(self.terms) or narrow.out_channels < _LEAST_MIXED_CHANNELS:
             return narrow(self.total())
         total = narrow(self.start)
         for layer, x in fast:
@@ -99,14 +96,12 @@ class Decoder(nn.Module):
         )
         self.narrow = nn.ModuleList(nn.Conv2d(widths[a], widths[b], 1) for a, b in itertools.pairwise(self.levels))
 
-    def forward(self, x: Sum, modulations: list[Tensor], *, doubles_last: bool = True) -> Sum:
-        """Unless it `doubles_last`, a doubling that no block follows is left to the caller."""
+    def forward(self, x: Sum, modulations: list[Tensor]) -> Sum:
         for place, level in enumerate(self.levels):
             blocks = self.blocks[place]
             assert isinstance(blocks, nn.ModuleList)
             if place:
-                narrow = x.narrowed(self.narrow[place - 1])
-                x = Sum(enlarged(narrow) if doubles_last or blocks or level != self.levels[-1] else narrow)
+                x = Sum(enlarged(x.narrowed(self.narrow[place - 1])))
             for block in blocks:
                 x = block(x.total(), modulations[level - 1])
         return x
@@ -158,14 +153,12 @@ class LeanTail(nn.Module):
         self.mix = nn.Conv2d(widths[1], widths[0] + 8, 3, padding=1)
         self.head = nn.Conv2d(widths[0] + 8, 4 * 3, 3, padding=1)
 
-    def forward(self, features: Sum, modulations: list[Tensor], pixels: Pixels, hint: Tensor | None) -> tuple[Tensor, None]:
+    def forward(
+        self, features: Sum, modulations: list[Tensor], pixels: Sequence[Tensor], hint: Tensor | None
+    ) -> tuple[Tensor, None]:
         """See `Tail`; the past is only read from `pixels`, and is not repaired."""
-        present, *further = pixels
-        if isinstance(present, Unembedded):
-            x = present.read_by(self.read, further, self.decoder(features, modulations, doubles_last=False).total(), SLOPE)
-        else:
-            decoded = self.decoder(features, modulations).total()
-            x = convolved(self.read, beside(present, *further), plus=decoded, slope=SLOPE)
+        decoded = self.decoder(features, modulations).total()
+        x = convolved(self.read, beside(*pixels), plus=decoded, slope=SLOPE)
         x = convolved(self.mix, x, slope=SLOPE)
         return pixels_of(self.head(x).float()), None
 

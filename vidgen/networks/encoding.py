@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 import torch
 from einops import rearrange
 from torch import Tensor
@@ -64,29 +62,6 @@ def encode(condition: Condition, *, num_labels: int, use_instances: bool, as_ids
             raise ValueError("this model reads instance maps, but none were given")
         channels.append(instance_edges(condition.instances))
     return torch.cat(channels, dim=2)
-
-
-@dataclass(frozen=True)
-class IdWindow:
-    """A condition window whose one-hot channels are only made where they are needed.
-
-    Attributes:
-        planes: [N,T*C,H,W], frame by frame as `encode` gives them with ids.
-    """
-
-    planes: Tensor
-    num_frames: int
-    num_labels: int
-
-    @property
-    def classes_of_planes(self) -> list[int]:
-        """For each plane, the number of its classes; 0 if it has no ids."""
-        return [self.num_labels, *[0] * (self.planes.shape[1] // self.num_frames - 1)] * self.num_frames
-
-    def expanded(self, planes: Tensor | None = None) -> Tensor:
-        """The window with one-hot channels, or some of its pixels [N,T*C,h,w]."""
-        frames = (self.planes if planes is None else planes).unflatten(1, (self.num_frames, -1))
-        return torch.cat([one_hot(frames[:, :, 0], self.num_labels), frames[:, :, 1:]], dim=2).flatten(1, 2)
 
 
 def tile_averages(encoded: Tensor, size: tuple[int, int], num_labels: int) -> Tensor:

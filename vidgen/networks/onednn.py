@@ -7,20 +7,19 @@ from collections.abc import Callable, Sequence
 import torch
 from torch import Tensor
 
+Convolve = Callable[..., Tensor]
+"""See `packed`."""
+
 
 def is_available() -> bool:
     """Whether torch has these operators, and they are the fast ones: on x86."""
     return bool(torch.backends.mkl.is_available() and torch.backends.mkldnn.is_available())
 
 
-def stacked(images: Sequence[Tensor]) -> Tensor:
-    """[H,W,C] each -> [N,C,H,W]."""
-    return (images[0][None] if len(images) == 1 else torch.stack(list(images))).permute(0, 3, 1, 2)
-
-
-def per_sample(convolve: Callable[..., Tensor], *inputs: Tensor) -> Tensor:
+def per_sample(convolve: Convolve, *inputs: Tensor) -> Tensor:
     """Apply a function of images [H,W,C] to batches [N,C,H,W]."""
-    return stacked([convolve(*samples) for samples in zip(*(x.permute(0, 2, 3, 1) for x in inputs), strict=True)])
+    images = [convolve(*samples) for samples in zip(*(x.permute(0, 2, 3, 1) for x in inputs), strict=True)]
+    return (images[0][None] if len(images) == 1 else torch.stack(images)).permute(0, 3, 1, 2)
 
 
 def packed(
@@ -30,7 +29,7 @@ def packed(
     *,
     padding: Sequence[int] = (0, 0),
     stride: Sequence[int] = (1, 1),
-) -> Callable[..., Tensor]:
+) -> Convolve:
     """A convolution [H,W,in_channels] -> [h,w,out_channels] for inputs of one size, (H, W).
 
     If it gets a second argument, a contiguous [h,w,out_channels], it adds its result to that in place.

@@ -6,8 +6,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from vidgen.kernels import compiler
-from vidgen.kernels.surfaces import clamped_to_neighbors, enlarged
+from vidgen.kernels import choice, opencv
 from vidgen.networks.layers import is_plain_inference
 
 
@@ -27,8 +26,8 @@ def halve(planes: Tensor) -> Tensor:
 def enlarge(planes: Tensor, factor: int) -> Tensor:
     """Enlarge [N,C,H,W] by bilinear interpolation, in float32."""
     planes = planes.float().contiguous()
-    if compiler.suit(planes):
-        return enlarged(planes, factor)
+    if choice.suit(planes):
+        return opencv.enlarged(planes, factor)
     return F.interpolate(planes, scale_factor=float(factor), mode="bilinear", align_corners=False)
 
 
@@ -39,9 +38,9 @@ def clamp_to_neighbors(past: Tensor, raw: Tensor) -> Tensor:
 
     Source: Karis, "High Quality Temporal Supersampling", SIGGRAPH 2014.
     """
+    if choice.suit(past, raw) and past.shape == raw.shape:
+        return opencv.clamped_to_neighbors(past, raw)
     padded = F.pad(raw, (1, 1, 1, 1), mode="replicate")
-    if compiler.suit(past, padded):
-        return clamped_to_neighbors(past, padded)
     for outermost, limit in ((torch.minimum, torch.maximum), (torch.maximum, torch.minimum)):
         rows = outermost(outermost(padded[..., :-2, :], padded[..., 1:-1, :]), padded[..., 2:, :])
         past = limit(past, outermost(outermost(rows[..., :-2], rows[..., 1:-1]), rows[..., 2:]))

@@ -6,7 +6,6 @@ import torch
 from torch import Tensor
 
 from flow.warp import bounded, sample
-from vidgen.kernels import compiler, sampling
 
 NOISE_SIDE = 64
 """The side of a tile of noise."""
@@ -33,8 +32,6 @@ def tiled_noise(tile: Tensor, like: Tensor, shift: NoiseShift) -> Tensor:
 def warped_noise(tile: Tensor, flow: Tensor, shift: NoiseShift) -> Tensor:
     """Return `tiled_noise` that has traveled along a flow [N,2,h,w]; [N,C,h,w]."""
     tile = tile.roll([int(part) for part in shift], dims=(1, 2))
-    if compiler.suit(flow, tile):
-        return sampling.noise(tile, flow)
     rows, columns = (torch.arange(length, device=tile.device) % NOISE_SIDE for length in flow.shape[-2:])
     across, down = flow.unbind(1)
     return _noise_at(tile, torch.stack([columns + across, rows[:, None] + down], dim=1))

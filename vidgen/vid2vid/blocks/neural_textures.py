@@ -12,8 +12,6 @@ from einops import rearrange
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from vidgen.kernels import compiler
-from vidgen.kernels.surfaces import texels_at
 from vidgen.types import SurfaceKind
 
 TEXELS_M = (0.02, 0.055, 0.15, 0.4)
@@ -44,8 +42,6 @@ class NeuralTextures(nn.Module):
         # Each kind has a copy of its first row and column at its end.
         atlas = torch.cat([self.texels, self.texels[..., :1]], dim=-1).unflatten(2, (_NUM_KINDS, _SIDE))
         atlas = _GAIN * torch.cat([atlas, atlas[..., :1, :]], dim=-2)
-        if compiler.suit(surfaces, atlas):
-            return texels_at(atlas, surfaces, pixels_per_m, texels_m, _MIN_TEXEL_PX)
         return _look_up(atlas.flatten(2, 3), surfaces, pixels_per_m, texels_m.view(-1, 1, 1, 1))
 
 

@@ -15,9 +15,8 @@ from torch import Tensor, nn
 
 from flow.warp import warp
 from vidgen.networks.choices import NormKind, Upsampling
-from vidgen.networks.encoding import IdWindow
-from vidgen.networks.fast_convolution import convolve_window
-from vidgen.networks.layers import ConvBlock, ResidualBlock, UpBlock, down, head, is_plain_inference, pyramid, stem
+from vidgen.networks.encoding import one_hot
+from vidgen.networks.layers import ResidualBlock, UpBlock, down, head, pyramid, stem
 from vidgen.translators.base import Networks
 from vidgen.types import Batch, Losses, Output, Stage, Step
 from vidgen.vid2vid.blocks.guidance import FLOW_SCALE, GUIDED_FLOW_GAIN, Guide
@@ -116,7 +115,7 @@ class _Scale(nn.Module):
 
     def forward(
         self,
-        condition: Tensor | IdWindow,
+        condition: Tensor,
         past: Tensor | None,
         *,
         foreground_mask: Tensor | None = None,
@@ -126,7 +125,7 @@ class _Scale(nn.Module):
         """Draw one frame per sample.
 
         Args:
-            condition: [N,condition_channels,H,W], the window flattened frame by frame, oldest first; or the same with ids.
+            condition: [N,condition_channels,H,W], the window flattened frame by frame, oldest first.
             past: [N,past_channels,H,W] in -1..1, oldest first; the last three channels are the previous frame.
             foreground_mask: [N,1,H,W], 0..1.
             coarse: the features of the next coarser scale, at half the size; None at the coarsest.
@@ -151,9 +150,9 @@ class _Scale(nn.Module):
             foreground = Layer(torch.tanh(self.foreground_head(features["foreground"]).float()), foreground_mask)
         return Drawing(image, flow, mask, warped, foreground, features=features)
 
-    def _features(self, condition: Tensor | IdWindow, past: Tensor | None, coarse: Mapping[str, Tensor]) -> dict[str, Tensor]:
+    def _features(self, condition: Tensor, past: Tensor | None, coarse: Mapping[str, Tensor]) -> dict[str, Tensor]:
         """Run each branch up to its head. The foreground's does not see the past."""
-        encoded = _encoded(self.condition_down, condition)
+        encoded = self.condition_down(condition)
         if self.past_down is not None:
             assert past is not None
             encoded = encoded + _encoded_past(self.past_down, past)
@@ -161,7 +160,7 @@ class _Scale(nn.Module):
         if self.use_flow:
             features["flow"] = self.flow_up(self.flow_blocks(_plus(encoded, coarse.get("flow"))))
         if self.use_foreground:
-            encoded = _plus(_encoded(self.foreground_down, condition), coarse.get("foreground"))
+            encoded = _plus(self.foreground_down(condition), coarse.get("foreground"))
             features["foreground"] = self.foreground_up(self.foreground_blocks(encoded))
         return features
 
@@ -279,29 +278,16 @@ class LocalCompositeGenerator(_Scale):
             self.foreground_head = head(narrow, 3)
 
 
-def _condition_of(window: ConditionWindow, inputs: FrameInputs) -> Tensor | IdWindow:
+def _condition_of(window: ConditionWindow, inputs: FrameInputs) -> Tensor:
     """Return the condition window at the size of one scale."""
-    planes = window.planes.flatten(1, 2)
-    if not window.has_ids:
-        return _halve(planes, inputs.num_halvings)
-    with_ids = IdWindow(planes, window.planes.shape[1], window.num_labels)
-    return with_ids if inputs.num_scales == 1 and is_plain_inference() else _halve(with_ids.expanded(), inputs.num_halvings)
+    planes = window.planes
+    if window.has_ids:
+        planes = torch.cat([one_hot(window.labels, window.num_labels), window.extras], dim=2)
+    return _halve(planes.flatten(1, 2), inputs.num_halvings)
 
 
 def _halve(planes: Tensor, num_halvings: int) -> Tensor:
     return pyramid(planes, num_halvings + 1)[0]
-
-
-def _encoded(encoder: nn.Module, condition: Tensor | IdWindow) -> Tensor:
-    """Features of the condition, by an encoder that begins with a `stem`."""
-    if isinstance(condition, Tensor):
-        return encoder(condition)
-    first, *others = encoder.children()
-    assert isinstance(first, ConvBlock)
-    features = first.after(convolve_window(first.conv, condition))
-    for block in others:
-        features = block(features)
-    return features
 
 
 def _encoded_past(network: Callable[[Tensor], Tensor], past: Tensor) -> Tensor:

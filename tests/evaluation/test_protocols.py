@@ -49,6 +49,32 @@ def test_full_size_equals_scikit_image_even_with_a_black_frame() -> None:
     assert "Measured at 61x401, the full size." in report.table()
 
 
+def test_fidelity_is_that_of_the_full_frames_however_small_the_other_inputs_are() -> None:
+    noisy, clean = pair(2, 320, 200)
+    names = ["psnr", "ssim", "ssim_luma", "ms_ssim", "tpsnr", "tssim"]
+    full = evaluate(noisy, target=clean, metrics=names, eval_height=None)
+    assert full["psnr"] == pytest.approx(np.mean(list(map(cv2.PSNR, noisy, clean))), abs=1e-4)
+    for options in {}, {"eval_height": 32}, {"source": clean[:, ::4, ::4]}:
+        report = evaluate(noisy, target=clean, metrics=names, **options)
+        assert [report[name] for name in names] == pytest.approx([full[name] for name in names])
+        assert "PSNR and SSIM are measured at 200x320, the full size." in report.method()
+    halved = evaluate(noisy, target=clean[:, ::2, ::2], metrics="psnr", eval_height=32)
+    assert "PSNR and SSIM are measured at 100x160, the size of the target." in halved.method()
+
+
+@pytest.mark.long
+def test_a_stored_psnr_of_reduced_frames_is_not_ranked_with_one_of_full_frames(tmp_path: Path) -> None:
+    noisy, clean = pair(2)
+    report = evaluate(noisy, target=clean, metrics="psnr", eval_height=28)
+    report.save(tmp_path / "new.json")
+    stored = report.to_dict()
+    del stored["provenance"]["fidelity_size"]
+    (tmp_path / "old.json").write_text(json.dumps(stored))
+    assert main(["report", str(tmp_path / "old.json"), str(tmp_path / "new.json"), "-o", str(tmp_path / "page.html")]) == 0
+    page = (tmp_path / "page.html").read_text(encoding="utf-8")
+    assert [text for text in ("cannot be compared", "[28, 44] / [56, 90]", "Scaling has raised") if text not in page] == []
+
+
 def test_lai_has_the_published_mask_whatever_is_cached(tmp_path: Path) -> None:
     noisy, clean = pair(2)
     first, second = to_tensor(clean).split(1)

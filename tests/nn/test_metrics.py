@@ -65,7 +65,7 @@ def test_sums_go_on_after_safetensors(dtype: torch.dtype, tmp_path: Path) -> Non
     assert second.compute().item() == pytest.approx(first.compute().item(), abs=0.05)
 
 
-@pytest.mark.parametrize("other", [{"options": {"eval_height": 32}}, {"value_range": (-2, 2)}])
+@pytest.mark.parametrize("other", [{"options": {"fps": 10}}, {"value_range": (-2, 2)}])
 def test_a_collection_keeps_metrics_apart_that_agree_on_the_first_batch(other: dict[str, Any]) -> None:
     from torchmetrics import MetricCollection
 

@@ -134,7 +134,8 @@ def evaluate(
         compare: other videos, by name, to measure in the same way and compare.
         metrics: "default", "all" (including the slow ones), or names, as a list or separated by commas.
         strides: distances in frames at which steadiness is measured; 1 is always included.
-        eval_height: reduce everything to this height first (by area averages; never enlarged); None keeps the size.
+        eval_height: reduce frames to this height first (by area averages; never enlarged); None keeps the size. PSNR, SSIM and
+            their variants are always those of the full frames.
         fps: bring all inputs to this frame rate first, by taking the frame shown at each time. Inputs without a rate (folders,
             frames in memory) are assumed to have that of the first video among the inputs, or 25.
         flow: engine that estimates motion, one of `flow.engines.ENGINES`.
@@ -468,6 +469,7 @@ class _Evaluator:
         )
         sample = None if reference is None else VideoAgainstSet(reference, inputs.measured_rate)
         finder = Finder(inputs, self.options, self.flow_from) if self.options.inspects else None
+        fidelity = FidelityMeter(self.chosen)
         blank: list[bool] = []
 
         def row_of(frames: temporal.Frames) -> dict[str, float]:
@@ -476,7 +478,7 @@ class _Evaluator:
 
         with workers() as pool:
             meters, begin = self._meters(pool)
-            every_meter = [*filter(None, (sample, finder)), *meters]
+            every_meter = [*filter(None, (sample, finder)), fidelity, *meters]
             stream = progress.follow(
                 look_ahead(inputs, begin, FRAMES_AHEAD), f"measuring {name_of(result)}", inputs.expected_frames
             )
@@ -499,7 +501,8 @@ class _Evaluator:
         scores |= {} if sample is None else sample.scores()
         scores |= self._style_scores(result)
         remarks = [*_remarks(inputs, scores, blank), *(remark for meter in meters for remark in meter.remarks())]
-        report = self._report(scores, reasons, self._provenance(result, inputs=inputs), cuts=cuts, columns=columns, remarks=remarks)
+        provenance = self._provenance(result, inputs=inputs, fidelity_size=fidelity.size)
+        report = self._report(scores, reasons, provenance, cuts=cuts, columns=columns, remarks=remarks)
         return report if finder is None else report.model_copy(update=finder.finish()._asdict())
 
     def _meters(self, pool: Executor | None) -> tuple[list[temporal.Meter], Callable[[temporal.Frames], None]]:
@@ -535,7 +538,6 @@ class _Evaluator:
                 flow_of=flow_of,
                 crop=crop,
             ),
-            FidelityMeter(self.chosen),
             FeatureMeter(backbone, self.chosen | ({"kernel_distance"} if self.needs_motion else set()), features_of),
             NetworkMeter(self.networks, self.chosen, crop),
             SegmentationMeter(None if self.segmenting is None else self.segmenting.network, self.chosen),
@@ -564,7 +566,9 @@ class _Evaluator:
             per_frame=columns or {},
         )
 
-    def _provenance(self, result: FramesLike, *, inputs: Inputs | None = None, num_frames: int = 0) -> Provenance:
+    def _provenance(
+        self, result: FramesLike, *, inputs: Inputs | None = None, fidelity_size: tuple[int, int] | None = None, num_frames: int = 0
+    ) -> Provenance:
         """Provenance of one video, or of several if there are no `inputs`."""
         places = {} if inputs is None else {name: place_of(where) for name, where in self.places.items()}
         return Provenance(
@@ -574,6 +578,7 @@ class _Evaluator:
             flow=None if inputs is None else self.engine.name,
             flow_from=None if inputs is None else self.flow_from,  # type: ignore[arg-type]  # one of the two, as checked
             size=None if inputs is None else list(inputs.size),
+            fidelity_size=None if fidelity_size is None else list(fidelity_size),
             own_size=None if inputs is None else list(inputs.own_size),
             protocol=self._protocol_used(),
             strides=[] if inputs is None else list(self.strides),

@@ -42,7 +42,7 @@ from vidgen.errors import ConfigError, InputError, PartialFailure, QualityGateEr
 from vidgen.evaluation.kinds import KINDS, Severity
 from vidgen.media import paths
 from vidgen.media.tables import to_csv
-from vidgen.metrics.score import METRICS, NO_TEXTURE, RENAMED, Better, Score, base_of, metric_of
+from vidgen.metrics.score import FIDELITY_SCORES, METRICS, NO_TEXTURE, RENAMED, Better, Score, base_of, metric_of
 
 SCHEMA_VERSION = 1
 SCHEMA_FILE = Path(__file__).with_name("scores.schema.json")
@@ -299,7 +299,10 @@ class Provenance(_Part):
     flow: str | None = Field(description="the engine, its settings and versions")
     flow_from: Literal["source", "target"] | None
     size: list[PositiveInt] | None = Field(
-        description="height and width at which all frames were compared", min_length=2, max_length=2
+        description="height and width at which frames were compared, apart from `fidelity_size`", min_length=2, max_length=2
+    )
+    fidelity_size: list[PositiveInt] | None = Field(
+        default=None, description="that of PSNR, SSIM and their variants; if absent, it is `size`", min_length=2, max_length=2
     )
     own_size: list[PositiveInt] | None = Field(
         default=None, description="height and width of the output before it was scaled", min_length=2, max_length=2
@@ -410,6 +413,17 @@ class Report(_Part):
         return inspection.withheld is None or inspection.lost_color
 
     @property
+    def fidelity_size(self) -> list[int] | None:
+        """The height and width at which PSNR, SSIM and their variants were measured; None without such scores."""
+        return (self.provenance.fidelity_size or self.provenance.size) if FIDELITY_SCORES & self.metrics.keys() else None
+
+    @property
+    def has_reduced_fidelity(self) -> bool:
+        """Whether those scores come from reduced frames, as in stored reports, and so are too high."""
+        provenance = self.provenance
+        return self.fidelity_size is not None and provenance.fidelity_size is None and provenance.own_size != provenance.size
+
+    @property
     def compared(self) -> dict[str, Report]:
         """The reports on the videos that this one was compared with, by name; they are not saved with it."""
         return self._compared
@@ -472,8 +486,11 @@ class Report(_Part):
             if any("reference" in METRICS[name].needs for name in names):
                 line += f", with the flow of the {provenance.flow_from} by {provenance.flow}"
             lines.append(f"{line}.")
-            if is_scaled and names & {"psnr", "ssim"}:
-                lines.append("Scaling raises PSNR and SSIM; to compare with other tools, use the protocol full-size.")
+            if is_scaled and self.has_reduced_fidelity:
+                lines.append("Scaling has raised its PSNR and SSIM; evaluate it again to get those of the full frames.")
+            elif is_scaled and (size := self.fidelity_size):
+                whose = "the full size" if size == provenance.own_size else "the size of the target"
+                lines.append(f"PSNR and SSIM are measured at {size[1]}x{size[0]}, {whose}.")
         if provenance.protocol is not None:
             lines += [f"Protocol {provenance.protocol.name}: {provenance.protocol.description}.", *provenance.protocol.differences]
         return list(map(printable, lines))

@@ -354,6 +354,7 @@ def read_scores(study: Study, scores: Sequence[tuple[str | None, Path]]) -> Scor
     """
     result = Scores({}, {})
     known = {method.name: method for method in study.methods}
+    by_reduction: dict[bool, Path] = {}
     for name, path in scores:
         for file in json_files(path):
             for key, report in read_reports(file).items():
@@ -366,6 +367,11 @@ def read_scores(study: Study, scores: Sequence[tuple[str | None, Path]]) -> Scor
                         hint=f"write METHOD=FILE, such as {study.methods[0].name}={paths.display(path)}",
                     )
                 _add_scores(result, method, report, paths.display(file))
+                if report.fidelity_size is not None:
+                    by_reduction.setdefault(report.has_reduced_fidelity, file)
+    if len(by_reduction) > 1:
+        reduced, full = (paths.display(by_reduction[is_reduced]) for is_reduced in (True, False))
+        raise InputError(f"{reduced}: has the PSNR and SSIM of reduced frames, unlike {full}", hint="evaluate its video again")
     return result
 
 

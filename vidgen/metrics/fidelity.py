@@ -14,11 +14,8 @@ from torch.nn import functional as F
 
 from vidgen.imaging.bars import within_bars
 from vidgen.metrics import quality
-from vidgen.metrics.score import Score
+from vidgen.metrics.score import CHANGE_SCORES, FIDELITY_SCORES, FRAME_SCORES, Score
 from vidgen.metrics.temporal import Columns, Frames, Meter, mean_decibels, mean_score
-
-FRAME_SCORES = ("psnr", "ssim", "ssim_luma", "ms_ssim")
-CHANGE_SCORES = ("tpsnr", "tssim")
 
 _MIN_SHIFTED_FRAMES = 5
 _SHIFTED_SHARE = 0.9
@@ -27,30 +24,43 @@ _MIN_BARS = 0.02
 
 @dataclass
 class FidelityMeter(Meter):
-    """Fidelity to the frames of the target, and to their changes.
+    """Fidelity to the frames of the target, and to their changes. Frames keep their size, since reducing them hides noise.
 
     Attributes:
         chosen: names of the catalog; those of other meters are ignored.
+        size: (height, width) at which the frames were compared: that of the output, or of a smaller target.
     """
 
     chosen: Set[str]
-    _before: Frames | None = None
+    size: tuple[int, int] | None = None
+    _before: tuple[Tensor, Tensor] | None = None
 
     @torch.inference_mode()
     def add(self, frames: Frames) -> dict[str, float]:
         """Measure a frame; returns a row of `Columns`."""
-        before, self._before = self._before, frames
-        if frames.target is None:
+        if frames.target is None or not self.chosen & FIDELITY_SCORES:
             return {}
-        row = _frame_scores(frames.output, frames.target, self.chosen)
+        output, target = self._unreduced(frames)
+        before, self._before = self._before, (output, target)
+        row = _frame_scores(output, target, self.chosen)
         names = [name for name in CHANGE_SCORES if name in self.chosen]
         row |= dict.fromkeys(names, math.nan)
-        if names and before is not None and before.target is not None:
-            changes = frames.output - before.output, frames.target - before.target
+        if names and before is not None:
+            changes = output - before[0], target - before[1]
             if any(change.any() for change in changes):  # two still videos say nothing about motion
                 scores = {"tpsnr": quality.psnr, "tssim": luma_ssim}
                 row |= {name: scores[name](*changes).item() for name in names}
         return row
+
+    def _unreduced(self, frames: Frames) -> tuple[Tensor, Tensor]:
+        assert frames.target is not None
+        pair = [frames.pixels[role] for role in ("output", "target")] if frames.pixels else []
+        height, width = min((pixels.shape[:2] for pixels in pair), default=frames.output.shape[-2:])
+        self.size = height, width
+        if frames.output.shape[-2:] == self.size:
+            return frames.output, frames.target
+        output, target = (quality.shrink(torch.tensor(pixels).permute(2, 0, 1)[None] / 255, height, width) for pixels in pair)
+        return output.contiguous(), target.contiguous()
 
 
 def _frame_scores(output: Tensor, target: Tensor, chosen: Set[str]) -> dict[str, float]:

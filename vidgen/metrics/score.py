@@ -193,6 +193,10 @@ class Score:
 NO_TEXTURE = "the {} has no texture to divide by"
 """Why a video with this role has no relative warping error."""
 
+FRAME_SCORES = ("psnr", "ssim", "ssim_luma", "ms_ssim")
+CHANGE_SCORES = ("tpsnr", "tssim")
+FIDELITY_SCORES = frozenset(FRAME_SCORES + CHANGE_SCORES)
+"""They compare pixels with those of the target, at the full size."""
 RENAMED = {"colour_distance": "color_distance"}
 """Names that scores of vidgen 0.1 used, and those of today."""
 

@@ -406,6 +406,10 @@ def _differences(scored: Sequence[ScoredVideo]) -> list[str]:
         digests = {item.provenance.content_sha256.get(key) for item in scored}
         if len(digests) > 1 or (None in digests and len(texts) > 1):
             words.append(f"{key.replace('_', ' ')}: {' / '.join(texts)}{' with another content' if len(texts) == 1 else ''}")
+    if len({item.provenance.size and tuple(item.provenance.size) for item in scored}) == 1:
+        sizes = dict.fromkeys(json.dumps(size) for item in scored if (size := item.report.fidelity_size))
+        if len(sizes) > 1:
+            words.append(f"size for PSNR and SSIM: {' / '.join(sizes)}")
     protocols = dict.fromkeys(item.provenance.protocol.name if item.provenance.protocol else "none" for item in scored)
     if len(protocols) > 1:
         words.append(f"protocol: {' / '.join(protocols)}")

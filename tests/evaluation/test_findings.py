@@ -135,13 +135,15 @@ def test_a_black_frame_and_unrelated_frames_are_not_excused_as_cuts():
     frames = pan()
     frames[7] = 0
     assert kinds(frames) == ["broken_frames"]
-    unrelated = inspect([frame[::-1] if t % 2 else frame for t, frame in enumerate(pan(8))], fail_on_findings=True)
+    unrelated = inspect(
+        [frame[::-1] if t % 2 else frame for t, frame in enumerate(pan(8))], fail_on_findings=True, consistency=False
+    )
     assert (unrelated.inspection.unjudged, unrelated.faults) == (1, ["its steadiness could not be judged"])
 
 
 @pytest.mark.parametrize("frames", [pan(1), pan(2), np.full_like(pan(8), 128), pan(8)[:, :1, :1]], ids=["1", "2", "gray", "pixel"])
 def test_what_cannot_be_judged_is_not_called_steady(frames: np.ndarray):
-    report = inspect(frames, fail_on_findings=True)
+    report = inspect(frames, fail_on_findings=True, consistency=False)
     assert answer(report)[0].startswith("Cannot tell")
     assert report.faults == ["its steadiness could not be judged"]
 
@@ -218,10 +220,10 @@ def test_the_tool_writes_every_kind_of_damage(tmp_path: Path):
 
 @pytest.mark.long
 def test_findings_fail_the_gate_and_are_kept_in_json(video: str, capsys):
-    assert main(["evaluate", video, "--fail-on-findings", "--metrics", "grid", "--json"]) == 4
+    assert main(["evaluate", video, "--fail-on-findings", "--no-consistency", "--metrics", "grid", "--json"]) == 4
     Path("scores.json").write_text(capsys.readouterr().out)
     assert read_reports(Path("scores.json"))[None].findings[0].kind == "color_flicker"
-    assert main(["evaluate", str(save(Path("clean"), list(pan(8)))), "--fail-on-findings", "--json"]) == 0
+    assert main(["evaluate", str(save(Path("clean"), list(pan(8)))), "--fail-on-findings", "--no-consistency", "--json"]) == 0
     assert json.loads(capsys.readouterr().out)["findings"] == []
 
 

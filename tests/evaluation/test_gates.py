@@ -8,10 +8,11 @@ from typing import Any
 import numpy as np
 import pytest
 
+from tests.evaluation import test_findings
 from tests.evaluation.test_measure import pan, save
-from vidgen.errors import PartialFailure, VidgenError
+from vidgen.errors import InputError, PartialFailure, VidgenError
 from vidgen.evaluation import evaluate, rank_videos, read_reports
-from vidgen.weights import lite0
+from vidgen.weights import hub, lite0
 
 
 def exit_code(frames: Any, *conditions: str, **options: Any) -> int:
@@ -52,3 +53,28 @@ def test_a_ranking_and_a_stored_report_list_an_unchecked_condition_and_exit_with
     for result in standings, stored, stored.model_copy(update={"faults": []}):  # some releases wrote only `unchecked`
         with pytest.raises(PartialFailure, match="could not be checked"):
             result.enforce()
+
+
+def test_the_gate_for_findings_is_refused_without_its_network_unless_those_checks_are_turned_off() -> None:
+    frames = test_findings.pan(8)
+    with pytest.raises(hub.OfflineError, match="`fail_on_findings`: needs DINOv2") as caught:
+        test_findings.inspect(frames, fail_on_findings=True)
+    assert "--no-consistency" in str(caught.value.hint)
+    assert test_findings.inspect(frames, fail_on_findings=True, consistency=False).faults == []
+
+
+def test_the_gate_for_findings_does_not_pass_a_shot_that_is_too_short_to_be_checked() -> None:
+    frames = test_findings.pan(16)
+    frames[12:] = frames[12:, ::-1]
+    report = test_findings.inspect(frames, fail_on_findings=True, consistency=False)
+    assert report.findings == []
+    with pytest.raises(PartialFailure, match="could not be looked for in 25% of it"):
+        report.enforce()
+
+
+def test_label_maps_that_cover_half_of_the_video_are_refused(tmp_path: Path) -> None:
+    frames = test_findings.pan(4)
+    options = {"label_maps": save(tmp_path / "maps", list(np.full_like(frames[:2], 7))), "labels": "cityscapes"}
+    with pytest.raises(InputError, match="maps: has fewer frames than the video"):
+        test_findings.inspect(frames, **options)
+    assert test_findings.inspect(frames, allow_trim=True, **options).provenance.num_frames == 4

@@ -55,6 +55,6 @@ def test_a_low_score_without_a_finding_has_its_reason():
 @pytest.mark.long
 def test_a_time_lapse_is_not_blamed_for_what_the_flow_cannot_follow():
     frames = np.stack([np.roll(skimage.data.coffee(), 145 * time, axis=1)[100:276, :320] for time in range(10)])
-    report = inspect(frames, fail_on_findings=True)
+    report = inspect(frames, fail_on_findings=True, consistency=False)
     assert (report.findings, report.faults) == ([], ["its steadiness could not be judged"])
     assert answer(report)[1] == "Frames overlap too little to find faults in 100% of it, as in a time lapse."

@@ -79,7 +79,7 @@ def test_a_video_that_wins_without_color_is_said_to_have_none():
 def test_a_video_that_has_lost_the_color_of_its_source_has_no_score_but_a_gray_film_keeps_its_own():
     tinted = corrupt.tint(pan(8), 4)
     gray = corrupt.desaturate(tinted)
-    grayed = inspect(gray, source=tinted, fail_on_findings=True)
+    grayed = inspect(gray, source=tinted, fail_on_findings=True, consistency=False)
     assert answer(grayed)[0].endswith("No steadiness score, since it has lost the color of the source.")
     assert (grayed.steadiness, grayed.faults) == (None, [])
     assert score(gray, source=corrupt.tint(gray, 4)) > 80

@@ -38,7 +38,7 @@ def test_the_flow_follows_both_a_pan_and_its_subject(speed: int) -> None:
 
 @pytest.mark.long
 def test_a_chase_is_steady_and_its_flicker_is_found() -> None:
-    report = inspect(chase(), fail_on_findings=True)
+    report = inspect(chase(), fail_on_findings=True, consistency=False)
     assert report.faults == []
     assert report.steadiness > 90
     flickering = inspect(corrupt.exposure(chase(), 5))

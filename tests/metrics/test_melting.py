@@ -118,13 +118,10 @@ def test_a_small_object_that_turns_into_another_is_found_and_shown(real_weights,
 
 
 @pytest.mark.long
-def test_only_a_gate_of_its_own_fails_on_melting(real_weights, caplog) -> None:
-    """Real footage gets false alarms, and must pass the gate that it passed before melting was looked for."""
-    report = inspect(face_becomes_cup(), fail_on_findings=True, consistency=True)
-    assert "melting" in report.list_findings()
-    assert "melting" not in " ".join(report.faults)
-    assert "add `fail_on_melting`" in caplog.text
+def test_both_gates_fail_on_melting(real_weights) -> None:
     assert inspect(face_becomes_cup(), fail_on_melting=True).faults == ["found moderate melting object"]
+    (fault,) = inspect(face_becomes_cup(), fail_on_findings=True).faults
+    assert "moderate melting object" in fault
 
 
 def test_the_gate_for_melting_cannot_pass_without_its_network() -> None:

@@ -161,6 +161,7 @@ class Finder(Meter):
             steadiness_cause=output.steadiness_cause() if needs_a_reason(_points(steadiness), own) else None,
             consistency_cause=output.consistency_cause() if is_low(_points(consistency)) else None,
             unjudged=round(unjudged, 3),
+            unchecked=output.unchecked_share(),
             has_color=output.content.has_color,
             lost_color=lost_color,
             outlines_followed=self._outlines.followed(),

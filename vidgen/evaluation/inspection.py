@@ -153,6 +153,13 @@ class Inspector:
         """Find the frames around which most overlap too little to tell a fault from what was filmed; bool [T]."""
         return averaged(np.array(self._is_apart)) > 0.5
 
+    def unchecked_share(self) -> float:
+        """After `finish`: the share of the frames that are `unjudged`, or in a shot that is too short for the detectors."""
+        is_unchecked = self.unjudged()
+        for frames in self._shots.too_short:
+            is_unchecked[frames] = True
+        return float(is_unchecked.mean())
+
     def steadiness(self, slower: Inspector | None = None) -> Score:
         """After `finish`: the score of `vidgen.metrics.steadiness`, or why it is withheld.
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import logging
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -27,8 +26,6 @@ from vidgen.metrics.changes import CELL, cell_means
 from vidgen.streets.planning.egomotion import EgoMotion
 from vidgen.streets.roles import STANDING, where_role
 
-log = logging.getLogger(__name__)
-
 MAJORITY = 0.7
 """Share of the pixels that decides the class of a cell."""
 
@@ -40,8 +37,8 @@ class LabelMaps:
         whole, classes: those of the last map, and of its part in the inspected picture; None once the maps have ended.
     """
 
-    def __init__(self, frames: Iterator[Frame], table: labels.LabelTable) -> None:
-        self._frames, self._table, self._has_ended = frames, table, False
+    def __init__(self, name: str, frames: Iterator[Frame], table: labels.LabelTable, *, allow_trim: bool) -> None:
+        self._name, self._frames, self._table, self._allow_trim = name, frames, table, allow_trim
         self.names, self.camera = table.names, EgoMotion.of(table.names)
         self.whole: np.ndarray | None = None
         self.classes: np.ndarray | None = None
@@ -56,26 +53,28 @@ class LabelMaps:
             source, table_file = _open_with_table(where, options)
             name = options.labels or table_file or recognize(sample_frames(source))
         except InputError:
-            if options.label_maps is not None:
+            if options.label_maps is not None or options.labels is not None:
                 raise
-            if options.labels is not None:
-                log.warning("`labels` has no effect, since the source cannot be read as label maps")
             return None  # the source only looked like label maps
-        return None if name is None else LabelMaps(inputs.in_step(source), labels.find(name))
+        if name is None:
+            return None
+        return LabelMaps(source.name, inputs.in_step(source), labels.find(name), allow_trim=options.allow_trim)
 
     def step(self, output: Inspector, *, with_flow: bool) -> Expected:
-        """What the next map says about the cells of the output's picture."""
+        """What the next map says about the cells of the output's picture.
+
+        Raises:
+            InputError: it cannot be read, or the maps end before the video does.
+        """
         width, height = output.tracker.size
         rows, columns = height // CELL, width // CELL
         flow, classes = np.full((rows, columns, 2), np.nan, np.float32), np.full((rows, columns), -1)
-        try:
-            pixels = self.whole = self._table.read(next(self._frames))
-        except (StopIteration, InputError) as error:
-            if not self._has_ended:
-                log.warning("the rest of the video is inspected without label maps: %s", str(error) or "they end early")
-            self._frames, self._has_ended = iter(()), True
+        frame = next(self._frames, None)
+        if frame is None:
+            _refuse_length(self._name, "fewer", allow_trim=self._allow_trim)
             self.whole = self.classes = None
             return Expected(flow, classes)
+        pixels = self.whole = self._table.read(frame)
         # The camera is estimated from the whole map, whatever the output's bars hide of it.
         (top, bottom), (left, right) = output.packaging.margins((height, width))
         small = cv2.resize(pixels.astype(np.int16), (left + width + right, top + height + bottom), interpolation=cv2.INTER_NEAREST)
@@ -128,7 +127,7 @@ class InstanceMaps:
         """Read the ids [H,W] for the next frame, which has a (height, width); and the classes of annotations."""
         frame = next(self._frames, None)
         if frame is None:
-            self._refuse_length("fewer")
+            _refuse_length(self._name, "fewer", allow_trim=self._options.allow_trim)
             return None, None
         common_size({"output": size, "instance maps": frame.pixels.shape[:2]}, None)
         ids = labels.instance_ids(frame.pixels, frame.name)
@@ -143,11 +142,12 @@ class InstanceMaps:
     def finish(self) -> None:
         """Check that no map is left."""
         if next(self._frames, None) is not None:
-            self._refuse_length("more")
+            _refuse_length(self._name, "more", allow_trim=self._options.allow_trim)
 
-    def _refuse_length(self, comparison: str) -> None:
-        if not self._options.allow_trim:
-            raise InputError(f"{self._name}: has {comparison} frames than the video", hint="`allow_trim` checks the common part")
+
+def _refuse_length(name: str, comparison: str, *, allow_trim: bool) -> None:
+    if not allow_trim:
+        raise InputError(f"{name}: has {comparison} frames than the video", hint="`allow_trim` checks the common part")
 
 
 def _read_tracks(folder: Path) -> dict[int, dict[int, int]]:

@@ -155,8 +155,9 @@ def evaluate(
         fail_if: conditions for which `Report.enforce` fails, such as "steadiness<80" or "warp_error@1>0.02".
         findings: whether to measure the steadiness and look for faults; by default, unless `metrics` are chosen by name.
         identity: also check that the subject stays the same. This downloads DINOv2 once.
-        fail_on_findings: let `Report.enforce` fail if there is a finding other than melting, or if the video cannot be judged.
-        fail_on_melting: the same for objects that melt, which real footage can seem to have too. This downloads DINOv2 once.
+        fail_on_findings: let `Report.enforce` fail if there is a finding, or if any part of the video cannot be checked. This
+            downloads DINOv2 once, unless `consistency` is False, which turns off the checks that need it.
+        fail_on_melting: the same, but objects that melt are the only findings that count.
         consistency: whether to measure if things stay themselves, and to look for objects that melt. True downloads DINOv2
             once, and so does a condition on it in `fail_if`. By default, it is on if DINOv2 is on this machine.
         compare_fps: measure the steadiness of a faster video at this frame rate too, and count the worse value. By default,
@@ -190,13 +191,13 @@ def evaluate(
     others = {name: evaluator.measure(other, reference) for name, other in (options.compare or {}).items()}
     scores = report.all_scores()
     missed = {gate: reason for gate in gates if (reason := gate.fault(scores))}
-    faults = [*missed.values(), *_faults_of_findings(report, options)]
+    gaps = _gaps_in_findings(report, options)
     # Without a reference, videos of other lengths are only ranked; their frames cannot be paired.
     paired = {name: other for name, other in others.items() if options.references or _num_frames(other) == _num_frames(report)}
     return report.compared_with(
         others,
-        faults=faults,
-        unchecked=[reason for gate, reason in missed.items() if gate.is_undecided(scores)],
+        faults=[*missed.values(), *_faults_of_findings(report, options), *gaps],
+        unchecked=[*(reason for gate, reason in missed.items() if gate.is_undecided(scores)), *gaps],
         comparisons={name: compare_reports(report, other, evaluator.summarize) for name, other in paired.items()},
         ranking=rank({name_of(result): report, **others}) if others else None,
     )
@@ -204,14 +205,27 @@ def evaluate(
 
 def _faults_of_findings(report: Report, options: Options) -> list[str]:
     """Return why `fail_on_findings` or `fail_on_melting` fails a video."""
-    if not (options.fail_on_findings or options.fail_on_melting):
+    if not options.gates_findings:
         return []
-    if not options.fail_on_melting and any(each.kind == MELTING for each in report.findings):
-        log.warning("a melting object does not count for `fail_on_findings`; to fail on it, add `fail_on_melting`")
-    failing = [each for each in report.findings if (options.fail_on_melting if each.kind == MELTING else options.fail_on_findings)]
-    if failing:
+    if failing := [each for each in report.findings if options.fail_on_findings or each.kind == MELTING]:
         return [f"found {report.model_copy(update={'findings': failing}).list_findings()}"]
     return [] if report.is_judged else ["its steadiness could not be judged"]
+
+
+def _gaps_in_findings(report: Report, options: Options) -> list[str]:
+    """Return why those gates cannot pass a video, although they have found nothing."""
+    if not (options.gates_findings and report.is_judged and report.inspection and report.inspection.unchecked):
+        return []
+    share = max(report.inspection.unchecked, 0.01)
+    return [f"faults could not be looked for in {share:.0%} of it, where frames overlap too little or shots are too short"]
+
+
+def _fetch_network_of_gate() -> None:
+    try:
+        hub.fetch(hub.DINOV2)
+    except hub.OfflineError as error:
+        hint = f"{error.hint}; or leave out the checks that need it, with --no-consistency or consistency=False"
+        raise hub.OfflineError(f"`fail_on_findings`: needs DINOv2 to check objects, but {error}", hint=hint) from error
 
 
 def _num_frames(report: Report) -> int:
@@ -400,6 +414,8 @@ class _Evaluator:
                 segmenting = _Segmenting.create(options.segmenter, options)
                 places["labels"] = labels
         names = _network_names(chosen, available, files)
+        if options.fail_on_findings and options.consistency is None:
+            _fetch_network_of_gate()
         if chosen & LOOK_METRICS:
             hub.fetch(hub.DINOV2)  # a failed download is reported before the video is read
         if options.protocol is not None:

@@ -128,7 +128,12 @@ class Options:
     @property
     def asks_for_consistency(self) -> bool:
         """Whether the consistency is wanted even if DINOv2 must be downloaded."""
-        return bool(self.consistency) or self.fail_on_melting or self._gates(CONSISTENCY)
+        return (self.gates_findings or self._gates(CONSISTENCY)) if self.consistency is None else self.consistency
+
+    @property
+    def gates_findings(self) -> bool:
+        """Whether some or all findings fail the evaluation."""
+        return self.fail_on_findings or self.fail_on_melting
 
     @property
     def frame_rate(self) -> Fraction | None:

@@ -226,6 +226,7 @@ class Inspection(_Part):
     steadiness_cause: str | None = Field(default=None, description="why the steadiness is low, if no finding says so")
     consistency_cause: str | None = Field(default=None, description="why the consistency is low")
     unjudged: float = Field(default=0.0, ge=0, le=1, description="share of the frames that overlap too little to show faults")
+    unchecked: float = Field(default=0.0, ge=0, le=1, description="share of those frames, and of those in shots that are too short")
     has_color: bool = Field(default=True, description="false for shades of one color, in which color cannot flicker")
     lost_color: bool = Field(default=False, description="whether the steadiness is withheld only because the reference has color")
     outlines_followed: float | None = Field(
@@ -358,7 +359,7 @@ class Report(_Part):
         default_factory=list,
         description="conditions of `fail_if` and `fail_on_findings` that hold or could not be checked, in words",
     )
-    unchecked: list[str] = Field(default_factory=list, description="those of `faults` whose metric could not be computed")
+    unchecked: list[str] = Field(default_factory=list, description="those of `faults` that could not be checked")
     comparisons: dict[str, dict[str, Difference]] = Field(default_factory=dict, description="by name of another video, by score")
     ranking: Ranking | None = None
     provenance: Provenance
@@ -528,12 +529,12 @@ class Report(_Part):
 
         Raises:
             QualityGateError: a condition of `fail_if` holds, or its score is withheld.
-            PartialFailure: the metric of a condition could not be computed; or `strict`, and some metric has no value.
+            PartialFailure: a gate could not be checked on the whole video; or `strict`, and some metric has no value.
         """
         if self.proven_faults:
             raise QualityGateError("; ".join(self.proven_faults))
         if self.unchecked:
-            raise PartialFailure("`fail_if` could not be checked: " + "; ".join(self.unchecked))
+            raise PartialFailure("the quality gate could not be checked: " + "; ".join(self.unchecked))
         missing = [f"{key} ({entry.reason})" for key, entry in self.metrics.items() if entry.value is None]
         if strict and missing:
             raise PartialFailure("no value for " + ", ".join(missing))

@@ -42,11 +42,13 @@ class ShotJudge:
         start: the first frame of the current shot.
         num_inspected: frames of all shots that the detectors have seen, and that have texture.
         num_ablaze: frames that they have seen, and that flames fill.
+        too_short: the frames of each shot that they could not judge.
     """
 
     def __init__(self, log: FaultLog, names: Sequence[str]) -> None:
         self.num_inspected = 0
         self.num_ablaze = 0
+        self.too_short: list[range] = []
         self._log = log
         self._names = names
         self._begin(0)
@@ -78,6 +80,8 @@ class ShotJudge:
             for kind, amount in detectors.drift(self._appearances):
                 for drifting in range(self.start, frame):
                     self._log.note(kind, drifting, amount, peak=drifting)
+        else:
+            self.too_short.append(range(self.start, frame))
         self._begin(frame)
 
     def finish(self, num_frames: int) -> None:

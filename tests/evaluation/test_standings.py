@@ -12,7 +12,7 @@ from tests.media_clips import smooth_frames, write_clip
 from vidgen import cli
 from vidgen.evaluation.pairing import pair_names
 from vidgen.evaluation.report import read_reports
-from vidgen.evaluation.standings import compare_models
+from vidgen.evaluation.standings import compare_models, rank_videos
 
 
 @pytest.fixture(autouse=True)
@@ -77,3 +77,11 @@ def test_the_page_of_two_models_names_a_video_without_a_partner(monkeypatch: pyt
     write_videos("one/old_cat.mp4 one/old_dog.mp4 other/new_cat.mp4")
     assert cli.main(["evaluate", "one", "other", "--fast", "--no-cache", "--open"]) == 0
     assert "one/old_dog (no video" in Path("report.html").read_text(encoding="utf-8")
+
+
+def test_there_is_no_mean_of_a_score_that_a_clip_lacks() -> None:
+    write_videos("out/a.mp4")
+    write_clip(Path("out/still.mp4"), smooth_frames(1))
+    standings = rank_videos(["out"], protocol="vbench", consistency=False)
+    assert standings.to_dict()["means"] == {"vbench_temporal_flickering": None}
+    assert standings.lines_of_means() == ["No mean vbench_temporal_flickering of all videos, since it is missing for still."]

@@ -268,9 +268,16 @@ def test_answers_go_with_metrics_that_see_what_people_see(pictures: Path, tmp_pa
         score(files, scores=[str(tmp_path / "scores" / "ours.json")])
     one = evaluate(str(pictures / "ours" / "3.png"), target=str(pictures / "real" / "3.png"), metrics="psnr", cache=None)
     (tmp_path / "one.json").write_text(one.to_json())
-    entry = score(files, scores=[f"ours={tmp_path / 'one.json'}"]).correlations["psnr"]
+    partial = score(files, scores=[f"ours={tmp_path / 'one.json'}"])
+    entry = partial.correlations["psnr"]
     assert entry.correlation is None
     assert entry.reason == "1 stimuli, at least 4 are needed"
+    assert any(remark.startswith("the correlation with psnr leaves out ours/0") for remark in partial.remarks)
+    stored = one.to_dict()
+    stored["provenance"] |= {"size": [16, 16], "fidelity_size": None}
+    (tmp_path / "old.json").write_text(json.dumps(stored))
+    with pytest.raises(InputError, match=r"old\.json: has the PSNR and SSIM of reduced frames"):
+        score(files, scores=[f"ours={tmp_path / 'old.json'}", f"theirs={tmp_path / 'scores' / 'theirs.json'}"])
 
 
 @pytest.mark.long

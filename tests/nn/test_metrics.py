@@ -9,6 +9,7 @@ import pytest
 import torch
 from safetensors.torch import load_file, save_file
 
+from tests.evaluation.test_findings import pan
 from tests.evaluation.test_protocols import pair
 from vidgen.errors import InputError
 from vidgen.evaluation import evaluate
@@ -88,3 +89,14 @@ def test_the_look_distance_pools_the_frames_of_all_batches(real_weights: None) -
     metric.update([NOISY[0, 1:2]], CLEAN[:, :2])
     report = evaluate(NOISY[0, :2], target=CLEAN[0, :2], metrics="look_distance", value_range=(-1, 1), layout="TCHW")
     assert metric.compute().item() == pytest.approx(report["look_distance"], rel=1e-3)
+
+
+def test_a_mean_does_not_leave_out_frozen_clips() -> None:
+    from vidgen.nn.metrics import Steadiness
+
+    moving = to_tensor(pan(8))
+    metric = Steadiness()
+    with pytest.raises(InputError, match=r"no steadiness for clip 1 \(.*\), clip 2 "):
+        metric.update([moving, moving[:1].expand_as(moving), moving[:1].expand_as(moving)])
+    metric.update([moving])
+    assert metric.compute() == Steadiness()([moving])

@@ -18,7 +18,7 @@ from vidgen.evaluation.rates import common_rate, rates_differ
 from vidgen.evaluation.report import CONSISTENCY, INSPECTED_SCORES, STEADINESS, Report, aligned
 from vidgen.file_types import kind_of
 from vidgen.media.frames import FrameSource, list_sources, open_source
-from vidgen.media.paths import split_cut
+from vidgen.media.paths import few, split_cut
 from vidgen.metrics.score import base_of
 
 MIN_DIFFERENCE = 3.0
@@ -97,7 +97,7 @@ class Standings:
 
     def lines_of_means(self) -> list[str]:
         """A line with the `protocol_means`, if there are any."""
-        return _line_of_means("all videos", self.reports.values())
+        return _lines_of_means("all videos", self.reports)
 
     def enforce(self, *, strict: bool = False) -> None:
         """`Report.enforce` for every video."""
@@ -188,7 +188,7 @@ class ModelComparison:
     def to_dict(self) -> dict[str, Any]:
         """As JSON values."""
         lead = self.lead()
-        means = [protocol_means(reports) for reports in self._by_model()]
+        means = [protocol_means(reports.values()) for reports in self._by_model()]
         return {
             "conclusion": self.conclusion(),
             "models": list(self.names),
@@ -206,10 +206,10 @@ class ModelComparison:
 
     def lines_of_means(self) -> list[str]:
         """A line with the `protocol_means` of each model, if there are any."""
-        return [line for name, reports in zip(self.names, self._by_model(), strict=True) for line in _line_of_means(name, reports)]
+        return [line for name, reports in zip(self.names, self._by_model(), strict=True) for line in _lines_of_means(name, reports)]
 
-    def _by_model(self) -> list[list[Report]]:
-        return [[pair[side] for pair in self.clips.values()] for side in (0, 1)]
+    def _by_model(self) -> list[dict[str, Report]]:
+        return [{clip: pair[side] for clip, pair in self.clips.items()} for side in (0, 1)]
 
     def _points(self) -> np.ndarray:
         """[N,2], of the clips that have both."""
@@ -217,24 +217,27 @@ class ModelComparison:
         return np.array([pair for pair in pairs if None not in pair], float).reshape(-1, 2)
 
 
-def protocol_means(reports: Iterable[Report]) -> dict[str, float]:
-    """Average each score of a protocol over the videos that have it, as its paper reports a data set."""
-    values: dict[str, list[float]] = {}
-    weights: dict[str, list[int]] = {}
-    for report in reports:
-        if report.provenance.protocol is None:
-            continue
-        pooled = find_protocol(report.provenance.protocol.name).pooled
-        for key, entry in report.metrics.items():
-            if entry.value is not None:
-                values.setdefault(key, []).append(entry.value)
-                weights.setdefault(key, []).append(entry.n if base_of(key) in pooled else 1)
-    return {key: float(np.average(values[key], weights=weights[key])) for key in values}
+def protocol_means(reports: Iterable[Report]) -> dict[str, float | None]:
+    """Average each score of a protocol over all videos, as its paper reports a data set; None if a video lacks the score."""
+    protocols = [(report, find_protocol(used.name)) for report in reports if (used := report.provenance.protocol)]
+    means: dict[str, float | None] = {}
+    for key in dict.fromkeys(key for report, _ in protocols for key in report.metrics):
+        values = [value for report, _ in protocols if (value := report.get(key)) is not None]
+        means[key] = None
+        if len(values) == len(protocols):
+            weights = [report.metrics[key].n if base_of(key) in paper.pooled else 1 for report, paper in protocols]
+            means[key] = float(np.average(values, weights=weights))
+    return means
 
 
-def _line_of_means(name: str, reports: Iterable[Report]) -> list[str]:
-    listed = ", ".join(f"{key} {mean:.6g}" for key, mean in protocol_means(reports).items())
-    return [f"Mean of {printable(name)}: {listed}"] if listed else []
+def _lines_of_means(name: str, reports: Mapping[str, Report]) -> list[str]:
+    means = protocol_means(reports.values())
+    listed = ", ".join(f"{key} {mean:.6g}" for key, mean in means.items() if mean is not None)
+    lines = [f"Mean of {printable(name)}: {listed}"] if listed else []
+    for key in (key for key, mean in means.items() if mean is None):
+        lacking = few([clip for clip, report in reports.items() if report.get(key) is None])
+        lines.append(f"No mean {key} of {printable(name)}, since it is missing for {lacking}.")
+    return lines
 
 
 def left_out_videos(unreadable: Sequence[str], unpaired: Sequence[str]) -> list[str]:

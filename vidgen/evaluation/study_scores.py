@@ -198,7 +198,9 @@ def score(
     if len(people) < 5:
         remarks.append(f"{_count(len(people), 'participant')}: the intervals say little about other people")
     table = _Table.of(study, people)
-    correlations = _correlations(study, table, read_scores(study, scores), seed) if scores else {}
+    measured = read_scores(study, scores)
+    correlations = _correlations(study, table, measured, seed) if scores else {}
+    remarks += _unscored(study, measured)
     is_preference = study.kind == "preference"
     preferences = table.preferences(seed) if is_preference else []
     return Result(
@@ -420,6 +422,19 @@ def _correlations(study: Study, table: _Table, scores: Scores, seed: int) -> dic
                 entries = [(rates[name], _towards_best(key, value)) for name, value in by_method.items() if name in rates]
                 result[key] = _association_of(key, "methods", entries, is_preference=False, seed=seed)
     return result
+
+
+def _unscored(study: Study, scores: Scores) -> list[str]:
+    """Name the stimuli that a correlation leaves out."""
+    stimuli = [(method.name, name) for method in study.methods for name in method.names]
+    keys_by_lack: dict[tuple[str, ...], list[str]] = {}
+    for key, values in scores.stimuli.items():
+        if lacking := tuple("/".join(stimulus) for stimulus in stimuli if stimulus not in values):
+            keys_by_lack.setdefault(lacking, []).append(key)
+    return [
+        f"the correlation with {', '.join(keys)} leaves out {paths.few(lacking)}, for which there is no value"
+        for lacking, keys in keys_by_lack.items()
+    ]
 
 
 def _towards_best(key: str, value: float) -> float:

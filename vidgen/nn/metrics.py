@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 import math
 import uuid
 from collections.abc import Callable, Sequence
@@ -23,8 +22,6 @@ try:
     from torchmetrics import Metric
 except ImportError as error:
     raise MissingExtraError(f"vidgen.nn.metrics needs torchmetrics: {install_hint('metrics')}") from error
-
-log = logging.getLogger(__name__)
 
 Clips = Tensor | Sequence[Tensor]
 """A batch [B,T,3,H,W], or a list of clips [T,3,H,W] of any lengths."""
@@ -63,7 +60,7 @@ class _Sums(Metric):
 
 
 class VideoMetric(_Sums):
-    """The mean of a score over clips, each measured at its own size. A clip that has no score is left out with a warning.
+    """The mean of a score over clips, each measured at its own size.
 
     Args:
         name: a key of a report, such as "warp_error@3", "tpsnr" or "consistency".
@@ -90,20 +87,21 @@ class VideoMetric(_Sums):
         """Measure generated clips. `target` is their ground truth or, for the temporal scores, the input that shows their motion.
 
         Raises:
-            InputError: the batch is empty, has NaN, or does not match the target. Nothing of it is counted then.
+            InputError: the batch is empty, has NaN, does not match the target, or has a clip without a score, such as a frozen
+                one. Nothing of it is counted then.
         """
         _check_clips(preds, "preds")
         if target is not None and len(target) != len(preds):
             raise InputError(f"target: has {len(target)} clips, but preds has {len(preds)}")
         scores = [self._measure(clip, None if target is None else target[index]) for index, clip in enumerate(preds)]
+        if missing := [f"clip {index} ({score.reason})" for index, score in enumerate(scores) if score.value is None]:
+            hint = "a mean of the other clips would flatter the model; to get that mean anyway, pass only those clips"
+            raise InputError(f"preds: there is no {self.name} for {', '.join(missing)}", hint=hint)
         for score in scores:
-            if score.value is None:
-                log.warning("%s cannot be computed for a clip, which is left out: %s", self.name, score.reason)
-            else:
-                self._increase(self._state_name, torch.tensor([score.value, 1], dtype=torch.float64))
+            self._increase(self._state_name, torch.tensor([score.value, 1], dtype=torch.float64))
 
     def compute(self) -> Tensor:
-        """Return the mean over all clips since `reset`, or NaN if none had a score."""
+        """Return the mean over all clips since `reset`, or NaN if there were none."""
         total, count = getattr(self, self._state_name)
         return total / count
 

@@ -198,6 +198,18 @@ def test_a_video_that_changed_since_it_was_measured_is_said(tmp_path: Path):
     assert note.startswith("output has changed since output was evaluated")
 
 
+@pytest.mark.long
+def test_videos_of_different_lengths_are_said_to_have_changed_only_if_they_have(tmp_path: Path):
+    short, long = save(tmp_path / "short", pan()[:3]), save(tmp_path / "long", pan())
+    for video in short, long:
+        evaluate(video, metrics="frame_diff").save(video.with_suffix(".json"))
+    scores = [str(video.with_suffix(".json")) for video in (short, long)]
+    assert report(scores, tmp_path / "same.html")["notes"] == []
+    write_png(long / "00004.png", pan()[0])
+    [note] = report(scores, tmp_path / "changed.html")["notes"]
+    assert note.startswith("long has changed since long was evaluated")
+
+
 def test_curves_go_on_where_the_players_end(tmp_path: Path, scored):
     scores = json.loads(scored["grain"].read_text())
     short = save_video(tmp_path / "short.mkv", pan(5))

@@ -5,14 +5,18 @@ The page is self-contained: one file without external references.
 
 from __future__ import annotations
 
+import hashlib
 import json
 import logging
 import math
 import re
+import sys
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from functools import partial
+from functools import cache, partial
+from itertools import islice
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -343,8 +347,7 @@ class _Measured:
         self.notes.extend(f"{name}: {source.damage}" for name, source in sources.items() if source.damage)
         if len(clips.times) < num_frames and not any("first" in words for words in clips.reductions):
             self.notes.append(f"the players end after {len(clips.times)} of the {num_frames} evaluated frames")
-        if len(clips.times) == num_frames:
-            self._note_changes(clips.digests)
+        self._note_changes(sources)
         names = [item.name for item in self.scored]
         return {
             "videos": [
@@ -356,14 +359,21 @@ class _Measured:
             "size": clips.size,
         }
 
-    def _note_changes(self, digests: Mapping[str, str]) -> None:
-        """Note which videos have changed since they were evaluated."""
+    def _note_changes(self, sources: Mapping[str, FrameSource]) -> None:
+        """Note which videos have changed since they were evaluated. Resampled and cropped frames are not those of the file."""
+        digest_of = cache(lambda name, num_frames: _digest(sources[name], num_frames))
         for item in self.scored:
-            if item.provenance.fps is not None:
+            provenance = item.provenance
+            if provenance.fps is not None:
                 continue
-            for name, role in ((item.name, "output"), ("source", "source"), ("target", "target")):
-                measured = item.provenance.content_sha256.get(role)
-                if name in digests and measured is not None and measured != digests[name]:
+            names = {
+                role: f"{role} of {item.name}" if f"{role} of {item.name}" in sources else role for role in ("source", "target")
+            }
+            if provenance.protocol is None or provenance.protocol.name != "tecogan":
+                names = {"output": _name_of_output(item, sources), **names}
+            for role, name in names.items():
+                measured = provenance.content_sha256.get(role)
+                if name in sources and measured is not None and digest_of(name, provenance.num_frames) not in (measured, None):
                     self.notes.append(
                         f"{name} has changed since {item.name} was evaluated:"
                         " the player shows the new version, the scores are for the old one"
@@ -372,13 +382,28 @@ class _Measured:
     def _findings(self, sources: Mapping[str, FrameSource]) -> dict[str, dict[str, Any]]:
         drawn = {}
         for item in self.scored:
-            video = sources.get(f"{item.name} (output)", sources.get(item.name))
+            video = sources.get(_name_of_output(item, sources))
             try:
                 if video is not None:
                     drawn[item.name] = findings.draw(item.report, video)
             except InputError as error:
                 self.notes.append(f"the findings of {item.name} are not drawn: {error}")
         return drawn
+
+
+def _name_of_output(item: ScoredVideo, sources: Mapping[str, FrameSource]) -> str:
+    name = f"{item.name} (output)"
+    return name if name in sources else item.name
+
+
+def _digest(video: FrameSource, num_frames: int) -> str | None:
+    """The SHA-256 of the pixels of the first frames, as in `Provenance`; None if there are fewer, which has its own note."""
+    content, count = hashlib.sha256(), 0
+    with suppress(InputError):
+        for frame in islice(video, min(num_frames, sys.maxsize)):
+            content.update(frame.pixels.tobytes())
+            count += 1
+    return content.hexdigest() if count == num_frames else None
 
 
 def _extended(times: list[float], length: int, interval: float) -> list[float]:

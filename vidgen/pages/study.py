@@ -421,7 +421,7 @@ def _clips(
     result: dict[int, bytes] = {}
     for batch in [[index] for index in members] if kind == "unpaired" else [members]:
         chosen = {str(index): frames[str(index)] for index in batch}
-        videos, _, _ = players.encode(chosen, str(batch[0]), sizes[batch[0]], quality, None)
+        videos, _ = players.encode(chosen, str(batch[0]), sizes[batch[0]], quality, None)
         result |= {int(name): content for name, content in videos.items()}
     return result
 

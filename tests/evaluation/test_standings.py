@@ -85,3 +85,11 @@ def test_there_is_no_mean_of_a_score_that_a_clip_lacks() -> None:
     standings = rank_videos(["out"], protocol="vbench", consistency=False)
     assert standings.to_dict()["means"] == {"vbench_temporal_flickering": None}
     assert standings.lines_of_means() == ["No mean vbench_temporal_flickering of all videos, since it is missing for still."]
+
+
+def test_a_copy_with_sound_counts_once_but_another_clip_of_such_a_name_counts() -> None:
+    write_videos("one/a.mp4 one/a-audio.mp4 one/b.mp4 one/c-audio.mp4 other/a.mp4 other/a-audio.mp4")
+    write_clip(Path("one/b-audio.mp4"), smooth_frames(3)[::-1])
+    options = {"metrics": "frame_diff", "consistency": False}
+    assert set(rank_videos(["one"], **options).reports) == {"a", "b", "b-audio", "c-audio"}
+    assert list(compare_models("one", "other", **options).clips) == ["a"]

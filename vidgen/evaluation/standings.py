@@ -12,6 +12,7 @@ import numpy as np
 
 from vidgen import progress
 from vidgen.errors import ConfigError, DamagedVideoError, InputError, PartialFailure, QualityGateError, printable
+from vidgen.evaluation.copies import without_copies
 from vidgen.evaluation.pairing import pair_names
 from vidgen.evaluation.protocols import find_protocol
 from vidgen.evaluation.rates import common_rate, rates_differ
@@ -260,7 +261,7 @@ def rank_videos(places: Sequence[str | Path], *, rank_by: str = STEADINESS, **op
     Raises:
         InputError: unreadable videos leave fewer than two.
     """
-    clips = list(dict.fromkeys(clip for place in places for clip in _clips_at(place)))
+    clips = without_copies(list(dict.fromkeys(clip for place in places for clip in _clips_at(place))))
     reports, unreadable = _measure_all(clips, options_for(rank_by, options))
     names = dict(zip(clips, short_names(clips), strict=True))
     return Standings.of({names[clip]: report for clip, report in reports.items()}, unreadable, rank_by)
@@ -299,7 +300,7 @@ def compare_models(first: str | Path, second: str | Path, *, rank_by: str = STEA
 
 def _clips_by_name(*places: str | Path) -> list[dict[str, Path]]:
     """Name the clips of several folders alike: with their subfolders, if any folder needs those to tell its clips apart."""
-    found = [dict(zip(short_names(clips), clips, strict=True)) for clips in map(list_sources, places)]
+    found = [dict(zip(short_names(clips), clips, strict=True)) for clips in map(without_copies, map(list_sources, places))]
     needs_subfolders = any(len(Path(name).parts) > 1 for clips in found for name in clips)
     if not (needs_subfolders and all(Path(place).is_dir() for place in places)):
         return found

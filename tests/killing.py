@@ -21,7 +21,7 @@ import torch
 import torch._dynamo  # optimizers import it at their first use: pay for it once, before forking
 
 from tests import tiny
-from vidgen.commands.train import train
+from vidgen.training.train import train
 
 NUM_EPOCHS = 5
 

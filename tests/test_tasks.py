@@ -6,7 +6,7 @@ import json
 import os
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Annotated, Any, ClassVar, Literal
+from typing import Annotated, Any, Literal
 
 import numpy as np
 import pytest
@@ -28,7 +28,6 @@ class Repeat(ClipTask):
     """Write the content of a file several times."""
 
     examples = "vidgen repeat a.txt -o b.txt"
-    former: ClassVar = {**ClipTask.former, "count": "times"}
 
     out: Annotated[Source, Option("PATH", "-o", several="all", decides=False)]
     """The file."""
@@ -87,7 +86,6 @@ def test_an_option_is_typed_stored_and_told_to_workers_by_the_name_of_its_field(
         "clips": ["a", "b"], "out": "out", "times": 3, "wait": 2.0, "style": "loud", "class": "car", "backwards": True,
     }  # fmt: skip
     assert Repeat(**stored) == task
-    assert Repeat.of(inputs=["a", "b"], out="out", count=3, wait=2, style="loud", class_="car", backwards=True) == task
     schema = Repeat.model_json_schema()["properties"]
     assert (schema["class"]["description"], schema["times"]["minimum"], schema["style"]["enum"]) == (
         "A word of Python.", 1, ["plain", "loud"],

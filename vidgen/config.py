@@ -24,7 +24,6 @@ import pydantic
 import yaml
 
 from vidgen import file_types
-from vidgen.deprecation import deprecated
 from vidgen.errors import ConfigError
 
 log = logging.getLogger(__name__)
@@ -551,7 +550,7 @@ def _assign(document: Document, assignment: str, schema: type[pydantic.BaseModel
     if fault is not None:
         document.faults[key] = fault
     if schema is not None and today != parts:
-        deprecated(f"--set {path.strip()}", _dotted(key))
+        log.info("--set %s is now written %s; both work", path.strip(), _dotted(key))
         _drop_null(document, schema, key)
 
 
@@ -712,7 +711,7 @@ def _rename(document: Document, schema: type[pydantic.BaseModel], *, is_told: bo
         where = document.origin(old, of_key=True)
         _move(document, old, new)
         if is_told:
-            deprecated(f"{where}: the key {_dotted(old)}", _dotted(new))
+            log.info("%s: the key %s is now written %s; both work", where, _dotted(old), _dotted(new))
         _drop_null(document, schema, new)
 
 

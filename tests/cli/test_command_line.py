@@ -129,7 +129,7 @@ def test_wrong_usage_is_one_line_a_hint_and_exit_code_2(line: str, message: str,
     assert len(err.splitlines()) == 2
 
 
-# --- spellings of earlier releases ------------------------------------------------------------------------------------
+# --- edit with a model or two images ----------------------------------------------------------------------------------
 
 
 @pytest.fixture
@@ -149,79 +149,33 @@ def calls(monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, dict[str, Any]]]:
 
 
 @pytest.mark.parametrize(
-    ("old", "new"),
+    ("line", "same"),
     [
-        ("demo --minutes 0.5", "demo --time-limit 30s"),
-        ("translate m a.mkv -o b.mp4 --weights average", "translate m a.mkv -o b.mp4 --checkpoint ema"),
-        ("translate m a.mkv -o b.mp4 --labels ids", "translate m a.mkv -o b.mp4 --label-encoding ids"),
-        ("translate m a.mkv -o b.mp4 --samples 3", "translate m a.mkv -o b.mp4 --num-samples 3"),
-        ("translate m a.mkv -o b.mp4 --steady 0.5", "translate m a.mkv -o b.mp4 --smoothing 0.5"),
-        ("sample a.png -o b.png --num 2 --budget 5m", "sample a.png -o b.png --num-samples 2 --time-limit 5m"),
-        ("animate a.png -o b.mp4 --frames 9 --model m", "animate a.png -o b.mp4 --num-frames 9 --run m"),
-        ("sample a.png -o b.png --weights sifid=x", "sample a.png -o b.png --pretrained sifid=x"),
-        ("evaluate a --weights lpips=x --weights fid=y", "evaluate a --pretrained lpips=x --pretrained fid=y"),
-        ("evaluate a --label-maps b --labels ids", "evaluate a --label-maps b --label-encoding ids"),
-        ("evaluate a --labels ids", "evaluate a --label-encoding ids"),
-        ("flow estimate a -o b --weights w", "flow estimate a -o b --engine-weights w"),
-        ("flow table --streets 2 --weights w", "flow table --num-streets 2 --engine-weights w"),
-        (
-            "flow train runs/f --initial w --streets 3 --precision bfloat16",
-            "flow train -o runs/f --init w --num-streets 3 --precision bf16",
-        ),
-        ("styles m d -o s --count 4", "styles m d -o s --num-styles 4"),
-        ("models import x.pth --from vid2vid -o w --labels 35", "models import x.pth --from vid2vid -o w --label-table 35"),
-        ("data preview d -o p.png --columns 2", "data preview d -o p.png --num-columns 2"),
-        ("config new a --kind pix2pix", "config new a --model pix2pix"),
         ("edit m labels.png -o b.png --set object=3:class=car", "edit-labels m labels.png -o b.png --set-class 3:car"),
         ("edit m labels.png -o b.png --set object=3:style=4", "edit-labels m labels.png -o b.png --set-style 3:4"),
         ("edit tree.png moved.png -o b.png --mask m.png", "edit-image tree.png moved.png -o b.png --mask m.png"),
     ],
 )
-def test_an_earlier_spelling_does_what_the_one_of_today_does_and_names_it(
-    old: str, new: str, calls: list[tuple[str, dict[str, Any]]], capsys: pytest.CaptureFixture[str]
+def test_edit_of_a_model_or_of_two_images_runs_the_command_for_those(
+    line: str, same: str, calls: list[tuple[str, dict[str, Any]]]
 ) -> None:
-    assert cli.main(old.split()) == 0
-    told = capsys.readouterr().err.splitlines()
-    assert told
-    assert all(re.fullmatch(r"\S.* is now written \S.*; both work", line) for line in told)
-    before = [*calls]
-    calls.clear()
-    assert cli.main(new.split()) == 0
-    assert capsys.readouterr().err == ""
-    assert [verb for verb, _ in before] == [verb for verb, _ in calls]
-    for (_, earlier), (_, now) in zip(before, calls, strict=True):
-        assert {key: value for key, value in earlier.items() if key not in now} == {}
-        assert {key: now[key] for key in earlier} == earlier
+    assert cli.main(line.split()) == cli.main(same.split()) == 0
+    assert calls[0] == calls[1]
 
 
 @pytest.mark.parametrize(
     ("line", "message"),
     [
-        ("demo --minutes 1 --time-limit 5m", "--minutes is the old name of --time-limit; give only --time-limit."),
         ("edit tree.png moved.png -o b.png --grow 3", "--grow has no effect here: 'vidgen edit-image' has no such option."),
         ("edit m labels.png -o b.png --mask m.png", "--mask has no effect here: 'vidgen edit-labels' has no such option."),
-        ("flow train a -o b", "a: given twice; use only -o."),
-        ("flow train", "Missing option '-o' / '--out'."),
     ],
 )
-def test_an_old_spelling_never_drops_an_option(
+def test_edit_refuses_an_option_that_the_other_command_lacks(
     line: str, message: str, calls: list[tuple[str, dict[str, Any]]], capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert cli.main(line.split()) == 2
     assert f"error: {message}\n" in capsys.readouterr().err
     assert calls == []
-
-
-def test_an_old_spelling_works_in_the_environment(
-    calls: list[tuple[str, dict[str, Any]]], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
-    monkeypatch.setenv("VIDGEN_DEMO_MINUTES", "2")
-    assert cli.main(["demo"]) == 0
-    assert calls[0][1]["time_limit"] == 120
-    assert "--minutes is now written --time-limit; both work" in capsys.readouterr().err
-    monkeypatch.setenv("VIDGEN_FLOW_TRAIN_NUM_STEPS", "7")  # 0.1 named some variables in another way than their options
-    assert cli.main(["flow", "train", "-o", "runs/flow"]) == 0
-    assert calls[1][1]["steps"] == 7
 
 
 # --- results ----------------------------------------------------------------------------------------------------------

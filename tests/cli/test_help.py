@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import re
+import shlex
 
 import pytest
 
-from tests import surface
 from vidgen import cli
 from vidgen.cli.help import _GROUPS, _SUGGESTIONS
+from vidgen.cli.options import Command
 
 
 def shown(line: str, capsys: pytest.CaptureFixture[str]) -> tuple[list[str], list[str]]:
@@ -32,8 +33,11 @@ def test_a_command_with_few_options_has_one_page(capsys: pytest.CaptureFixture[s
     assert shown("flow train -h", capsys) == shown("flow train --help", capsys)
 
 
-def test_the_name_of_a_job_gets_a_line_that_is_accepted(capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_name_of_a_job_gets_a_line_that_is_accepted(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
     for words, line in _SUGGESTIONS.items():
         assert cli.main([words.split()[0], "clip.mp4"]) == 2
         assert capsys.readouterr().err.endswith(f"hint: try: vidgen {line}\n")
-    assert list(surface.refused({line: [] for line in _SUGGESTIONS.values()})) == []
+    monkeypatch.setattr(Command, "invoke", lambda command, context: None)
+    assert [line for line in _SUGGESTIONS.values() if cli.main(shlex.split(line)) != 0] == []

@@ -132,7 +132,7 @@ def test_the_last_frame_is_shown_as_long_as_in_the_video_that_leads(tmp_path: Pa
         for pixels, pts in zip(shades([40, 80, 120]), (0, 10, 20), strict=True):
             sink.write(pixels, pts, 300 if pts == 20 else 10)
     compare([str(tmp_path / "long.mkv")] * 2, tmp_path / "both.mp4")
-    estimate(tmp_path / "long.mkv", output=tmp_path / "flow.mp4")
+    estimate(tmp_path / "long.mkv", out=tmp_path / "flow.mp4")
     encoded = embed({"long": open_source(tmp_path / "long.mkv")}, lead="long", max_bytes=10**6, max_height=64)
     (tmp_path / "page.mp4").write_bytes(encoded.videos["long"])
     for name, num_frames in (("both.mp4", 3), ("flow.mp4", 2), ("page.mp4", 3)):

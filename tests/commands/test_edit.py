@@ -66,9 +66,9 @@ def test_edits_are_written_beside_the_image_that_is_made_of_them(model: Path, ma
         maps[0],
         output,
         instances=maps[1],
-        classes=["26000:sky"],
-        removals=["26001"],
-        paints=["traffic light:2,2,1", "car:rectangle:50,30,53,33", "26:polygon:30,36,36,36,36,30"],
+        set_class=["26000:sky"],
+        remove=["26001"],
+        paint=["traffic light:2,2,1", "car:rectangle:50,30,53,33", "26:polygon:30,36,36,36,36,30"],
     )
     stored, objects = (
         images.read_labels(tmp_path / "out/edited.labels.png"),
@@ -90,7 +90,7 @@ def test_edits_are_written_beside_the_image_that_is_made_of_them(model: Path, ma
 
 
 def test_a_moved_object_takes_its_id_along(model: Path, maps: tuple[str, str], tmp_path: Path) -> None:
-    edit_labels(model, maps[0], tmp_path / "moved.png", instances=maps[1], moves=["26000:+3,-2"])
+    edit_labels(model, maps[0], tmp_path / "moved.png", instances=maps[1], move=["26000:+3,-2"])
     assert (images.read_labels(tmp_path / "moved.instances.png")[22:30, 11:23] == 26000).all()
 
 
@@ -104,7 +104,7 @@ def test_without_an_edit_the_objects_are_listed_and_nothing_is_written(
     assert "same.png is not written" in caplog.text
     assert set(tmp_path.iterdir()) == before
     with pytest.raises(ConfigError, match="edits need an output image"):
-        edit_labels(model, maps[0], instances=maps[1], removals=["26000"])
+        edit_labels(model, maps[0], instances=maps[1], remove=["26000"])
 
 
 def test_without_an_instance_map_class_0_is_numbered_from_0(tmp_path: Path) -> None:
@@ -119,7 +119,7 @@ def test_without_an_instance_map_class_0_is_numbered_from_0(tmp_path: Path) -> N
         "1": "ground, 800 pixels, x 40..59, y 0..39",
         "1000": "body, 400 pixels, x 30..39, y 0..39",
     }
-    edit_labels(model, str(tmp_path / "labels.png"), tmp_path / "out.png", classes=["1:body"], paints=["0:45,5,1"])
+    edit_labels(model, str(tmp_path / "labels.png"), tmp_path / "out.png", set_class=["1:body"], paint=["0:45,5,1"])
     edited = images.read_labels(tmp_path / "out.labels.png")
     assert edited[:, 41:].sum() == 40 * 19 - 5
     assert edited[5, 45] == 0
@@ -131,7 +131,7 @@ def test_without_an_instance_map_and_with_colours_the_connected_areas_are_edited
     painted[10:20, 10:20] = painted[30:32, 30:32] = (255, 0, 0)
     images.write_png(tmp_path / "primitive.png", painted)
     model = _model(tmp_path / "m.safetensors", table, instances=False)
-    edit_labels(model, str(tmp_path / "primitive.png"), tmp_path / "edited.png", removals=["1001"], moves=["1000:5,0"])
+    edit_labels(model, str(tmp_path / "primitive.png"), tmp_path / "edited.png", remove=["1001"], move=["1000:5,0"])
     edited = images.read_labels(tmp_path / "edited.labels.png")
     assert (edited[10:20, 15:25] == (255, 0, 0)).all()
     assert ((edited == (255, 0, 0)).all(-1)).sum() == 100
@@ -141,18 +141,18 @@ def test_without_an_instance_map_and_with_colours_the_connected_areas_are_edited
 @pytest.mark.parametrize(
     ("orders", "error", "message"),
     [
-        ({"removals": ["26009"]}, InputError, "object 26009: not in the image; its objects are 26000, 26001"),
-        ({"removals": ["traffic light"]}, InputError, "object traffic light: not in the image"),
-        ({"removals": ["car@1s-2s"]}, ConfigError, "`remove` car@1s-2s: has a time, but the label map is a single image"),
-        ({"removals": ["26000:lake"]}, ConfigError, "no class 'lake'; known are road, sky, traffic light, car"),
-        ({"moves": ["26000:4"]}, ConfigError, "`move` 26000:4: expected OBJECT:DX,DY"),
-        ({"moves": ["26000:400,0"]}, InputError, "takes it out of the image of 60x40"),
-        ({"classes": ["26000=road"]}, ConfigError, "`set_class` 26000=road: expected OBJECT:CLASS"),
-        ({"object_styles": ["26000:1"]}, ConfigError, "this model has no feature encoder"),
-        ({"paints": ["car:1,2"]}, ConfigError, "`paint` car:1,2: 2 numbers; expected"),
-        ({"paints": ["car:circle:1,2,3"]}, ConfigError, "expected CLASS:X,Y,...,RADIUS"),
-        ({"paints": ["car:polygon:1,2,3,4"]}, ConfigError, "4 numbers"),
-        ({"paints": ["car:rectangle:90,90,99,99"]}, InputError, "shape lies outside the image of 60x40"),
+        ({"remove": ["26009"]}, InputError, "object 26009: not in the image; its objects are 26000, 26001"),
+        ({"remove": ["traffic light"]}, InputError, "object traffic light: not in the image"),
+        ({"remove": ["car@1s-2s"]}, ConfigError, "`remove` car@1s-2s: has a time, but the label map is a single image"),
+        ({"remove": ["26000:lake"]}, ConfigError, "no class 'lake'; known are road, sky, traffic light, car"),
+        ({"move": ["26000:4"]}, ConfigError, "`move` 26000:4: expected OBJECT:DX,DY"),
+        ({"move": ["26000:400,0"]}, InputError, "takes it out of the image of 60x40"),
+        ({"set_class": ["26000=road"]}, ConfigError, "`set_class` 26000=road: expected OBJECT:CLASS"),
+        ({"set_style": ["26000:1"]}, ConfigError, "this model has no feature encoder"),
+        ({"paint": ["car:1,2"]}, ConfigError, "`paint` car:1,2: 2 numbers; expected"),
+        ({"paint": ["car:circle:1,2,3"]}, ConfigError, "expected CLASS:X,Y,...,RADIUS"),
+        ({"paint": ["car:polygon:1,2,3,4"]}, ConfigError, "4 numbers"),
+        ({"paint": ["car:rectangle:90,90,99,99"]}, InputError, "shape lies outside the image of 60x40"),
     ],
 )
 def test_every_faulty_order_is_one_clear_line_and_nothing_is_written(
@@ -168,7 +168,7 @@ def test_every_faulty_order_is_one_clear_line_and_nothing_is_written(
 def test_outputs_that_exist_or_cannot_be_images_are_refused(model: Path, maps: tuple[str, str], tmp_path: Path) -> None:
     (tmp_path / "out.labels.png").write_bytes(b"mine")
     with pytest.raises(OutputError, match=r"out\.labels\.png: exists already"):
-        edit_labels(model, maps[0], tmp_path / "out.png", instances=maps[1], removals=["26000"])
+        edit_labels(model, maps[0], tmp_path / "out.png", instances=maps[1], remove=["26000"])
     assert not (tmp_path / "out.png").exists()
     with pytest.raises(ConfigError, match=r"written as \.png"):
         edit_labels(model, maps[0], tmp_path / "out.mp4", instances=maps[1])

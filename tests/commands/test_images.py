@@ -239,7 +239,7 @@ def test_a_budget_is_for_the_whole_command(home, capsys):
 @pytest.mark.slow
 def test_a_model_is_trained_once_for_an_image_and_its_settings(home, capsys, caplog):
     caplog.set_level("INFO")
-    options: dict[str, Any] = {"method": "fast", "budget_seconds": 40.0, "num_samples": 2}
+    options: dict[str, Any] = {"method": "fast", "time_limit": 40.0, "num_samples": 2}
     first = image_commands.sample(home / "a.png", home / "one.png", **options)
     assert first["method"] == "fast"
     assert "training on it in" in caplog.text
@@ -250,11 +250,11 @@ def test_a_model_is_trained_once_for_an_image_and_its_settings(home, capsys, cap
     assert np.array_equal(images.read_image(home / "one.png"), images.read_image(home / "two.png"))
     (model,) = (home / "cache" / "vidgen" / "single").iterdir()
     animated = image_commands.animate(
-        str(home / "renamed.png"), str(home / "m.mp4"), method="fast", model=model, num_frames=4, loop=True, size="48x32"
+        str(home / "renamed.png"), str(home / "m.mp4"), method="fast", run=model, num_frames=4, loop=True, size="48x32"
     )
     assert (animated["frames"], animated["size"]) == (4, "48x32")
     with pytest.raises(ConfigError, match="was trained on another image"):
-        image_commands.sample(home / "changed.png", home / "three.png", method="fast", model=model)
+        image_commands.sample(home / "changed.png", home / "three.png", method="fast", run=model)
 
 
 def test_a_method_that_does_not_enlarge_says_so(home):

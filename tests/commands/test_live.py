@@ -268,7 +268,7 @@ def test_a_stream_is_labeled_by_a_head_in_the_words_of_the_model(tmp_path: Path)
         StreamLabeler(place, LabelTable(("square",), ((1, 1, 1),), (7,)), lambda size: size)
     labels = write_model(tmp_path / "labels.safetensors", *CLASSES)
     with pytest.raises(ConfigError, match="the model does not know; it knows"):
-        live(labels, "page", head=place, port=0)
+        live(labels, "page", apply=place, port=0)
 
 
 @pytest.mark.long

@@ -12,12 +12,12 @@ import torch
 from PIL import Image
 
 import vidgen
-from vidgen.commands.train import train
 from vidgen.commands.translate import translate
 from vidgen.errors import ConfigError, InputError, OutputError
 from vidgen.imaging.drawings import line_art
 from vidgen.media.frames import open_sink, open_source
 from vidgen.media.images import read_image, write_png
+from vidgen.training.train import train
 from vidgen.weights.model_file import for_use, read_card
 
 HEIGHT, WIDTH = 32, 48
@@ -81,7 +81,7 @@ def drawing(tmp_path: Path) -> Path:
 def test_a_drawing_takes_the_colors_of_the_style_image(painter: Path, styles: Path, drawing: Path, tmp_path: Path) -> None:
     means = {}
     for name in ("red", "blue"):
-        saved = translate(painter, [str(drawing)], str(tmp_path / f"{name}.png"), chosen=[str(styles / f"{name}.png")])
+        saved = translate(painter, [str(drawing)], str(tmp_path / f"{name}.png"), style=[str(styles / f"{name}.png")])
         assert Path(saved["style"]).name == f"{name}.png"
         means[name] = read_image(tmp_path / f"{name}.png")[12:20, 16:20].mean((0, 1))
     assert read_image(tmp_path / "red.png").shape == (HEIGHT, WIDTH, 3)
@@ -97,8 +97,8 @@ def test_a_drawing_takes_the_colors_of_the_style_image(painter: Path, styles: Pa
 
 def test_the_style_is_an_input_like_any_other(painter: Path, styles: Path, drawing: Path, tmp_path: Path) -> None:
     style = str(styles / "red.png")
-    translate(painter, [str(drawing)], str(tmp_path / "one.png"), chosen=[style])
-    translate(painter, [str(drawing)], str(tmp_path / "two.png"), further=[f"style={style}"])
+    translate(painter, [str(drawing)], str(tmp_path / "one.png"), style=[style])
+    translate(painter, [str(drawing)], str(tmp_path / "two.png"), input=[f"style={style}"])
     model = vidgen.load(painter)
     assert [item.name for item in model.inputs] == ["lines", "style"]
     (three,) = model.translate(drawing, further={"style": style})
@@ -113,7 +113,7 @@ def test_every_drawing_comes_in_every_style_with_a_sheet(painter: Path, styles: 
         write_png(tmp_path / f"lines{index}.png", _drawing(index))
     inputs = [str(tmp_path / f"lines{index}.png") for index in range(2)]
     sheet = tmp_path / "sheet.png"
-    result = translate(painter, inputs, str(tmp_path / "out"), chosen=[str(styles)], sheet=sheet)
+    result = translate(painter, inputs, str(tmp_path / "out"), style=[str(styles)], sheet=sheet)
     names = {f"lines{index}-{name}.png" for index in range(2) for name in COLORS}
     assert {Path(item["output"]).name for item in result["results"]} == names
     height, width = read_image(sheet).shape[:2]
@@ -123,7 +123,7 @@ def test_every_drawing_comes_in_every_style_with_a_sheet(painter: Path, styles: 
     expected = read_image(tmp_path / "out" / "lines0-blue.png")
     assert np.abs(first[64, 96].astype(int) - expected[16, 24]).max() < 40
     with pytest.raises(OutputError):
-        translate(painter, inputs, str(tmp_path / "other"), chosen=[str(styles)], sheet=sheet)
+        translate(painter, inputs, str(tmp_path / "other"), style=[str(styles)], sheet=sheet)
 
 
 def test_a_video_of_drawings_has_one_style(painter: Path, styles: Path, tmp_path: Path) -> None:
@@ -131,7 +131,7 @@ def test_a_video_of_drawings_has_one_style(painter: Path, styles: Path, tmp_path
     with open_sink(clip, time_base=Fraction(1, 25), frame_rate=Fraction(25), quality="lossless") as sink:
         for index in range(5):
             sink.write(_drawing(index), index)
-    translate(painter, [str(clip)], str(tmp_path / "out.mkv"), chosen=[str(styles / "green.png")], quality="lossless", steady=0.0)
+    translate(painter, [str(clip)], str(tmp_path / "out.mkv"), style=[str(styles / "green.png")], quality="lossless", smoothing=0.0)
     frames = [frame.pixels for frame in open_source(tmp_path / "out.mkv")]
     assert len(frames) == 5
     model = vidgen.load(painter)
@@ -155,14 +155,14 @@ def test_white_lines_on_black_are_mentioned_and_can_be_turned_over(
 ) -> None:
     write_png(tmp_path / "negative.png", 255 - read_image(drawing))
     style = [str(styles / "red.png")]
-    translate(painter, [str(drawing)], str(tmp_path / "one.png"), chosen=style)
+    translate(painter, [str(drawing)], str(tmp_path / "one.png"), style=style)
     assert not caplog.records
     with caplog.at_level(logging.WARNING, "vidgen"):
-        translate(painter, [str(tmp_path / "negative.png")], str(tmp_path / "wrong.png"), chosen=style)
+        translate(painter, [str(tmp_path / "negative.png")], str(tmp_path / "wrong.png"), style=style)
     assert "light lines on dark" in caplog.text
     assert "--invert" in caplog.text
     caplog.clear()
-    translate(painter, [str(tmp_path / "negative.png")], str(tmp_path / "two.png"), chosen=style, inverted=True)
+    translate(painter, [str(tmp_path / "negative.png")], str(tmp_path / "two.png"), style=style, invert=True)
     assert not [record for record in caplog.records if record.levelno >= logging.WARNING]
     assert np.array_equal(read_image(tmp_path / "one.png"), read_image(tmp_path / "two.png"))
 
@@ -172,7 +172,7 @@ def test_a_photo_in_place_of_a_drawing_is_mentioned(
 ) -> None:
     write_png(tmp_path / "photo.png", _painting(COLORS["blue"], 1))
     with caplog.at_level(logging.WARNING, "vidgen"):
-        translate(painter, [str(tmp_path / "photo.png")], str(tmp_path / "out.png"), chosen=[str(styles / "red.png")])
+        translate(painter, [str(tmp_path / "photo.png")], str(tmp_path / "out.png"), style=[str(styles / "red.png")])
     assert "looks like a photo" in caplog.text
 
 
@@ -181,8 +181,8 @@ def test_transparent_paper_is_white(painter: Path, styles: Path, drawing: Path, 
     layers = np.dstack([np.zeros((HEIGHT, WIDTH, 3), np.uint8), ink])
     Image.fromarray(layers, "RGBA").save(tmp_path / "transparent.png")
     style = [str(styles / "red.png")]
-    translate(painter, [str(drawing)], str(tmp_path / "one.png"), chosen=style)
-    translate(painter, [str(tmp_path / "transparent.png")], str(tmp_path / "two.png"), chosen=style)
+    translate(painter, [str(drawing)], str(tmp_path / "one.png"), style=style)
+    translate(painter, [str(tmp_path / "transparent.png")], str(tmp_path / "two.png"), style=style)
     assert np.array_equal(read_image(tmp_path / "one.png"), read_image(tmp_path / "two.png"))
 
 
@@ -192,17 +192,17 @@ def test_what_cannot_be_painted_is_refused_in_one_line(painter: Path, styles: Pa
         translate(painter, [str(drawing)], out)
     write_png(tmp_path / "dot.png", np.zeros((1, 1, 3), np.uint8))
     with pytest.raises(InputError, match=r"dot\.png: is 1x1; a style image needs at least"):
-        translate(painter, [str(drawing)], out, chosen=[str(tmp_path / "dot.png")])
+        translate(painter, [str(drawing)], out, style=[str(tmp_path / "dot.png")])
     write_png(tmp_path / "blank.png", np.full((HEIGHT, WIDTH, 3), 255, np.uint8))
     with pytest.raises(InputError, match=r"blank\.png: expected a line drawing, but it is blank"):
-        translate(painter, [str(tmp_path / "blank.png")], out, chosen=[str(styles / "red.png")])
+        translate(painter, [str(tmp_path / "blank.png")], out, style=[str(styles / "red.png")])
     with pytest.raises(InputError, match="nowhere"):
-        translate(painter, [str(drawing)], out, chosen=[str(tmp_path / "nowhere.png")])
+        translate(painter, [str(drawing)], out, style=[str(tmp_path / "nowhere.png")])
     write_png(tmp_path / "more" / "red.png", _painting(COLORS["red"], 1))
     with pytest.raises(OutputError, match="red"):
-        translate(painter, [str(drawing)], out, chosen=[str(styles / "red.png"), str(tmp_path / "more" / "red.png")])
+        translate(painter, [str(drawing)], out, style=[str(styles / "red.png"), str(tmp_path / "more" / "red.png")])
     with pytest.raises(ConfigError, match="NAME=FILE"):
-        translate(painter, [str(drawing)], out, chosen=[str(styles / "red.png")], pretrained=["vgg19"])
+        translate(painter, [str(drawing)], out, style=[str(styles / "red.png")], pretrained=["vgg19"])
     assert not (tmp_path / "out.png").exists()
 
 

@@ -89,7 +89,7 @@ def test_a_style_changes_the_object_it_is_set_for(folder: Path, tmp_path: Path) 
     inside = images.read_labels(Path(objects)) == 2000
     for other in (second, third):
         assert np.abs(first - other)[inside].mean() > 1
-    edit_labels(folder / "m.safetensors", label_map, tmp_path / "set.png", instances=objects, object_styles=["2000:1"])
+    edit_labels(folder / "m.safetensors", label_map, tmp_path / "set.png", instances=objects, set_style=["2000:1"])
     assert np.array_equal(images.read_image(tmp_path / "set.png"), second)
 
 
@@ -106,17 +106,17 @@ def test_a_reference_image_lends_its_styles(folder: Path, tmp_path: Path) -> Non
     assert 2000 not in other.of_object
     assert np.array_equal(other.of_class[2], style.styles.one(2, 0))
     translate(folder / "m.safetensors", [label_map], str(tmp_path / "a.png"), instances=objects, reference=reference)
-    translate(folder / "m.safetensors", [label_map], str(tmp_path / "b.png"), instances=objects, chosen=["class 0=1", "class 2=2"])
+    translate(folder / "m.safetensors", [label_map], str(tmp_path / "b.png"), instances=objects, style=["class 0=1", "class 2=2"])
     assert not np.array_equal(images.read_image(tmp_path / "a.png"), images.read_image(tmp_path / "b.png"))
 
 
 @pytest.mark.parametrize(
     ("orders", "error", "message"),
     [
-        ({"chosen": ["lorry=1"]}, ConfigError, "`style` lorry=1: expected CLASS=STYLE, such as car=3; classes: class 0, class 1"),
-        ({"chosen": ["class 2=9"]}, ConfigError, "style 9: class 2 has styles 0..2"),
-        ({"object_styles": ["2000:x"]}, ConfigError, "expected ID:STYLE"),
-        ({"object_styles": ["2009:1"]}, InputError, "object 2009: not in the image"),
+        ({"style": ["lorry=1"]}, ConfigError, "`style` lorry=1: expected CLASS=STYLE, such as car=3; classes: class 0, class 1"),
+        ({"style": ["class 2=9"]}, ConfigError, "style 9: class 2 has styles 0..2"),
+        ({"set_style": ["2000:x"]}, ConfigError, "expected ID:STYLE"),
+        ({"set_style": ["2009:1"]}, InputError, "object 2009: not in the image"),
         ({"variants": "2000"}, ConfigError, "`variants` 2000: expected ID:N"),
         ({"variants": "2000:4"}, ConfigError, "style 3: class 2 has styles 0..2"),
     ],
@@ -137,13 +137,13 @@ def test_a_model_without_an_encoder_has_no_styles_and_one_without_styles_says_so
     label_map, objects = _maps(folder)
     plain = _model(tmp_path / "plain.safetensors", encoder=None)
     with pytest.raises(ConfigError, match="no feature encoder"):
-        edit_labels(plain, label_map, tmp_path / "out.png", instances=objects, chosen=["class 2=1"])
+        edit_labels(plain, label_map, tmp_path / "out.png", instances=objects, style=["class 2=1"])
     with pytest.raises(ConfigError, match="no feature encoder"):
         styles(plain, folder / "data", tmp_path / "s.safetensors")
-    edit_labels(_model(tmp_path / "m.safetensors"), label_map, tmp_path / "out.png", instances=objects, removals=["2000"])
+    edit_labels(_model(tmp_path / "m.safetensors"), label_map, tmp_path / "out.png", instances=objects, remove=["2000"])
     assert "create some with: vidgen styles" in caplog.text
     with pytest.raises(ConfigError, match="no styles are known"):
-        edit_labels(tmp_path / "m.safetensors", label_map, tmp_path / "x.png", instances=objects, chosen=["class 2=1"])
+        edit_labels(tmp_path / "m.safetensors", label_map, tmp_path / "x.png", instances=objects, style=["class 2=1"])
 
 
 def test_an_image_model_makes_the_first_frame_of_vid2vid(folder: Path, tmp_path: Path) -> None:

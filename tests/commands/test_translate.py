@@ -20,13 +20,13 @@ import pytest
 import vidgen
 from tests import tiny
 from tests.conftest import REPOSITORY
-from vidgen.commands.train import train
 from vidgen.commands.translate import translate
 from vidgen.errors import CheckpointError, ConfigError, InputError, OutputError, PartialFailure, VidgenError
 from vidgen.imaging.areas import numbered_areas
 from vidgen.inference.model import Model, Options
 from vidgen.media.frames import Frame, open_sink, open_source
 from vidgen.media.images import write_png
+from vidgen.training.train import train
 
 
 @pytest.fixture(scope="module")
@@ -220,7 +220,7 @@ def test_colour_coded_labels_are_read_by_their_palette(run_folder: Path, tmp_pat
     for index in range(2):
         write_png(tmp_path / "colours" / f"{index}.png", model.table.colorize(_labels((32, 48), index).astype(int)))
     translate(run_folder, [str(plain)], str(tmp_path / "a/"))
-    translate(run_folder, [str(tmp_path / "colours")], str(tmp_path / "b/"), labels=str(tmp_path / "table.json"))
+    translate(run_folder, [str(tmp_path / "colours")], str(tmp_path / "b/"), label_encoding=str(tmp_path / "table.json"))
     assert all(np.array_equal(a, b) for a, b in zip(_frames(tmp_path / "a"), _frames(tmp_path / "b"), strict=True))
 
 
@@ -322,7 +322,7 @@ def test_a_model_of_two_kinds_of_images_needs_both(tmp_path: Path) -> None:
     images, poses = (str(tmp_path / "data" / role / "clip0") for role in ("images", "labels"))
     with pytest.raises(InputError, match="also needs images of labels"):
         translate(run_folder, [images], str(tmp_path / "out/"))
-    assert translate(run_folder, [images], str(tmp_path / "out/"), further=[f"labels={poses}"])["frames"] == 10
+    assert translate(run_folder, [images], str(tmp_path / "out/"), input=[f"labels={poses}"])["frames"] == 10
 
 
 @pytest.mark.long
@@ -336,7 +336,7 @@ def test_further_inputs_are_named_and_what_the_model_does_not_read_is_refused(tm
         ([f"={poses}", "=x"], "x: not an input of this model, which reads images, labels"),
     ):
         with pytest.raises(VidgenError, match=re.escape(found)):
-            translate(run_folder, [images], str(tmp_path / "out/"), further=entries)
+            translate(run_folder, [images], str(tmp_path / "out/"), input=entries)
     session = vidgen.load(run_folder).session((32, 48))
     picture = np.zeros((32, 48, 3), np.uint8)
     assert session.step(picture, labels=picture).shape == (32, 48, 3)
@@ -350,7 +350,7 @@ def test_a_model_of_labels_and_edges_finds_the_edges_in_images_of_their_own(tmp_
     labels, images = (str(tmp_path / "data" / role / "clip0") for role in ("labels", "images"))
     with pytest.raises(InputError, match="also needs images to detect edges in"):
         translate(run_folder, [labels], str(tmp_path / "out/"))
-    translate(run_folder, [labels], str(tmp_path / "out/"), further=[f"edges={images}"], side_by_side=True)
+    translate(run_folder, [labels], str(tmp_path / "out/"), input=[f"edges={images}"], side_by_side=True)
     shown = _frames(tmp_path / "out")[0][:, :48]
     assert (shown == 0).all(axis=2).any()
 
@@ -375,7 +375,7 @@ def test_an_image_model_warns_once_that_videos_flicker_and_steady_blends_them(
     assert caplog.text.count("a video will flicker") == 1
     assert "--smoothing" in caplog.text
     caplog.clear()
-    translate(image_run, [str(source)], str(tmp_path / "out/"), steady=0.8)
+    translate(image_run, [str(source)], str(tmp_path / "out/"), smoothing=0.8)
     assert "--smoothing" not in caplog.text
     model = Model.load(image_run)
     plain, steady = list(model.translate(source)), list(model.translate(source, options=Options(smoothing=0.8)))
@@ -388,7 +388,7 @@ def test_an_image_model_warns_once_that_videos_flicker_and_steady_blends_them(
 
 def test_blending_is_refused_where_the_model_sees_its_past(run_folder: Path, tmp_path: Path) -> None:
     with pytest.raises(ConfigError, match="sees its own earlier frames"):
-        translate(run_folder, [str(_label_folder(tmp_path / "in", 2))], str(tmp_path / "out/"), steady=0.5)
+        translate(run_folder, [str(_label_folder(tmp_path / "in", 2))], str(tmp_path / "out/"), smoothing=0.5)
 
 
 def test_one_image_from_maps_in_memory_is_the_frame_of_a_stream(image_run: Path, tmp_path: Path) -> None:

@@ -11,9 +11,9 @@ import pytest
 
 from tests import tiny
 from vidgen import cli, file_types
-from vidgen.commands.train import train
 from vidgen.media.frames import open_sink
 from vidgen.media.images import write_png
+from vidgen.training.train import train
 
 
 @pytest.fixture(scope="module")

@@ -26,7 +26,7 @@ import click
 
 from vidgen import cli
 
-RECORD = Path(__file__).resolve().parents[1] / "fixtures" / "surface" / "results.jsonl"
+RECORD = Path(__file__).resolve().parents[1] / "fixtures" / "documented" / "command_lines.jsonl"
 _TOO_SLOW = re.compile(r"vidgen (demo|studio|live|bench|export|keyframes|flow table|flow train)|--(time-limit|budget|devices|open)")
 _SMALLER = (
     (r"( >|  +#).*", ""),

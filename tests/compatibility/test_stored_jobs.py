@@ -73,7 +73,7 @@ def test_a_ranking_has_its_scores_and_findings() -> None:
 def test_the_studio_shows_projects_and_a_backup_with_their_settings_and_results() -> None:
     with serving(Path("projects")) as address:
         client = Client(address)
-        assert client.send("POST", "?name=walker.zip", Path("walker.zip").read_bytes()).json == {"id": "walker"}
+        assert client.drop("walker.zip", Path("walker.zip").read_bytes()).json == {"id": "walker"}
         maps, photo, walker = (client.get(f"/{name}").json for name in ("maps", "photo", "walker"))
         street, edited = maps["reels"][1], walker["reels"][1]
         assert [frame_of(client, video, 0).shape for video in (street, edited)] == [(144, 256, 3), (180, 320, 3)]

@@ -16,7 +16,6 @@ from torch import Tensor
 
 from tests import tiny
 from vidgen.commands.data import check, enforce, preview
-from vidgen.commands.train import train
 from vidgen.data.augment import draw_crop
 from vidgen.data.clips import Clips
 from vidgen.data.sequences import find_sequences, find_table
@@ -26,6 +25,7 @@ from vidgen.media.frames import open_sink
 from vidgen.media.images import write_png
 from vidgen.media.labels import LabelTable
 from vidgen.system.threads import in_order
+from vidgen.training.train import train
 from vidgen.types import Batch, Stage
 
 STAGE = Stage("test", 10, 1e-3, 0.0, clip_frames=4, window_frames=2)

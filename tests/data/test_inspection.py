@@ -194,11 +194,11 @@ def test_roles_come_from_the_configuration_where_there_is_one(root: Path, tmp_pa
     (root / "labels").rename(root / "b")
     config = tiny.write_config(tmp_path, root)
     sets = ("data.target=a", "data.condition.labels.folder=b")
-    report = check(root, config=config, sets=sets)
+    report = check(root, config=config, set=sets)
     assert [(role["role"], role["holds"]) for role in report["roles"]] == [("a", "pictures"), ("b", "label maps")]
     assert report["faults"] == []
     write_png(root / "b/clip0/000.png", np.full((32, 48), 9, np.uint8))
-    (fault,) = check(root, config=config, sets=sets)["faults"]
+    (fault,) = check(root, config=config, set=sets)["faults"]
     assert "label id 9" in fault
 
 

@@ -15,7 +15,6 @@ from flow.files import write_flow
 from tests import tiny
 from vidgen import durable
 from vidgen.commands import flow as flow_command
-from vidgen.commands.train import train
 from vidgen.data.clips import Clips
 from vidgen.data.reference_flow import CachedFlow, FlowFiles
 from vidgen.data.sequences import find_sequences, find_table
@@ -24,6 +23,7 @@ from vidgen.errors import ConfigError, InputError, OutputError
 from vidgen.media.images import write_png
 from vidgen.metrics import motion
 from vidgen.training.settings import TrainSettings
+from vidgen.training.train import train
 from vidgen.types import Batch, FlowEstimator, Stage
 
 STAGE = Stage("test", 10, 1e-3, 0.0, clip_frames=4, window_frames=2)
@@ -63,7 +63,7 @@ def root(tmp_path: Path) -> Path:
 @pytest.fixture
 def files(root: Path, tmp_path: Path) -> Path:
     for sequence in sorted((root / "images").iterdir()):
-        flow_command.estimate(sequence, output=tmp_path / "flow" / sequence.name)
+        flow_command.estimate(sequence, out=tmp_path / "flow" / sequence.name)
     return tmp_path / "flow"
 
 

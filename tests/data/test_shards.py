@@ -13,13 +13,13 @@ import pytest
 
 from tests import tiny
 from vidgen.commands.data import check, pack
-from vidgen.commands.train import train
 from vidgen.data import shards
 from vidgen.data.sequences import Sequence, find_sequences
 from vidgen.data.settings import ConditionSettings, DataSettings, LabelSettings
 from vidgen.errors import InputError, OutputError
 from vidgen.media.frames import open_sink
 from vidgen.media.images import write_png
+from vidgen.training.train import train
 
 
 def _video_set(root: Path, num_sequences: int = 3) -> Path:

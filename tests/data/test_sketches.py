@@ -12,7 +12,6 @@ import torch
 
 import vidgen
 from vidgen.commands import translate as translating
-from vidgen.commands.train import train
 from vidgen.data.clips import Clips
 from vidgen.data.sequences import find_classes, find_sequences, match_sequences
 from vidgen.data.settings import DataSettings
@@ -22,6 +21,7 @@ from vidgen.imaging.conditions import resize_image
 from vidgen.inference.model import Options
 from vidgen.media.frames import open_source
 from vidgen.media.images import read_image, write_png
+from vidgen.training.train import train
 from vidgen.types import Stage
 from vidgen.weights import checkpoints
 
@@ -210,7 +210,7 @@ def test_a_drawing_becomes_several_images_of_its_class(model: Path, tmp_path: Pa
     drawing = tmp_path / "drawing.png"
     write_png(drawing, _drawing("disc", 7))
     report = translating.translate(
-        model, [str(drawing)], str(tmp_path / "out.png"), class_name="Disc", samples=3, sheet=tmp_path / "sheet.png"
+        model, [str(drawing)], str(tmp_path / "out.png"), class_="Disc", num_samples=3, sheet=tmp_path / "sheet.png"
     )
     pictures = [read_image(Path(result["output"])) for result in report["results"]]
     assert [picture.shape for picture in pictures] == [(64, 64, 3)] * 3
@@ -218,7 +218,7 @@ def test_a_drawing_becomes_several_images_of_its_class(model: Path, tmp_path: Pa
     sheet = read_image(tmp_path / "sheet.png")
     assert sheet.shape == (128 + 8, 4 * (128 + 8), 3)
     assert np.array_equal(sheet[4:132, 140:268], resize_image(pictures[0], (128, 128)))
-    again = translating.translate(model, [str(drawing)], str(tmp_path / "again.png"), class_name="disc", seed=1)
+    again = translating.translate(model, [str(drawing)], str(tmp_path / "again.png"), class_="disc", seed=1)
     assert np.array_equal(read_image(Path(again["output"])), pictures[1])
 
 
@@ -234,8 +234,8 @@ def test_a_video_of_drawings_has_one_noise(model: Path, tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("options", "message", "hint"),
     [
-        ({"class_name": "horse"}, "which has disc, square", None),
-        ({"class_name": "squares"}, "which has disc, square", "did you mean square"),
+        ({"class_": "horse"}, "which has disc, square", None),
+        ({"class_": "squares"}, "which has disc, square", "did you mean square"),
         ({}, "needs a class: disc, square", "class_name"),
     ],
 )
@@ -255,10 +255,10 @@ def test_inverted_drawings_are_told_and_can_be_read(model: Path, tmp_path: Path)
     write_png(drawing, _drawing("square", 7))
     write_png(inverted, 255 - _drawing("square", 7))
     with pytest.raises(InputError, match="light on dark") as caught:
-        translating.translate(model, [str(inverted)], str(tmp_path / "out.png"), class_name="square")
+        translating.translate(model, [str(inverted)], str(tmp_path / "out.png"), class_="square")
     assert caught.value.hint == "use `inverted`"
     for file, out, is_inverted in ((drawing, "one.png", False), (inverted, "other.png", True)):
-        translating.translate(model, [str(file)], str(tmp_path / out), class_name="square", inverted=is_inverted)
+        translating.translate(model, [str(file)], str(tmp_path / out), class_="square", invert=is_inverted)
     assert np.array_equal(read_image(tmp_path / "one.png"), read_image(tmp_path / "other.png"))
 
 
@@ -268,20 +268,18 @@ def test_transparent_drawings_lie_on_white_and_tiny_ones_are_refused(model: Path
     write_png(tmp_path / "clear.png", np.dstack([np.zeros((64, 64, 3), np.uint8), 255 - drawing]))
     outs = []
     for name in ("plain", "clear"):
-        translating.translate(model, [str(tmp_path / f"{name}.png")], str(tmp_path / f"{name}-out.png"), class_name="square")
+        translating.translate(model, [str(tmp_path / f"{name}.png")], str(tmp_path / f"{name}-out.png"), class_="square")
         outs.append(read_image(tmp_path / f"{name}-out.png"))
     assert np.array_equal(*outs)
     write_png(tmp_path / "dot.png", np.zeros((1, 1), np.uint8))
     with pytest.raises(InputError, match=r"dot.png: blank"):
-        translating.translate(model, [str(tmp_path / "dot.png")], str(tmp_path / "o.png"), class_name="square")
+        translating.translate(model, [str(tmp_path / "dot.png")], str(tmp_path / "o.png"), class_="square")
 
 
 def test_a_sheet_shows_the_middle_of_a_video_of_drawings(model: Path, tmp_path: Path) -> None:
     for number in range(3):
         write_png(tmp_path / "frames" / f"{number}.png", _drawing("disc", 7 + number))
     out = tmp_path / "out.mkv"
-    translating.translate(
-        model, [str(tmp_path / "frames")], str(out), class_name="disc", sheet=tmp_path / "s.png", quality="lossless"
-    )
+    translating.translate(model, [str(tmp_path / "frames")], str(out), class_="disc", sheet=tmp_path / "s.png", quality="lossless")
     sheet, drawn = read_image(tmp_path / "s.png"), [frame.pixels for frame in open_source(out)]
     assert np.array_equal(sheet[4:132, 140:268], resize_image(drawn[1], (128, 128)))

@@ -206,7 +206,7 @@ def test_the_file_is_compared_on_real_input_too(compact: tuple[Path, Path], tmp_
         maps = inputs_of(Model.load(compact[0]), (32, 48), frame)[0]
         write_png(tmp_path / "clip" / f"{frame}.png", maps)
     clip = str(tmp_path / "clip")
-    written = export(compact[0], tmp_path / "real.onnx", real=clip, instances=clip)
+    written = export(compact[0], tmp_path / "real.onnx", check_on=clip, instances=clip)
     assert 0 < written["difference_on_real_input"] < 1e-3
     assert read_card(tmp_path / "real.onnx").check.real_difference == written["difference_on_real_input"]
 
@@ -246,7 +246,7 @@ def test_outputs_are_checked_before_any_work(compact: tuple[Path, Path], tmp_pat
     with pytest.raises(ConfigError, match="does not match a format"):
         export(compact[0], tmp_path / "model.tflite")
     with pytest.raises(ConfigError, match="does not match a format"):
-        export(compact[0], tmp_path / "model.onnx", form="pt2")
+        export(compact[0], tmp_path / "model.onnx", format="pt2")
     with pytest.raises(ConfigError, match="is already an exported model"):
         export(compact[1], tmp_path / "again.onnx")
 

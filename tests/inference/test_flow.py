@@ -70,10 +70,10 @@ def test_a_video_on_a_backend_has_the_flow_of_torch_and_says_what_computed_it(
         pixels = ((image[0].permute(1, 2, 0) + 1) * 127.5).round().to(torch.uint8).numpy()
         write_png(tmp_path / f"{number}.png", np.ascontiguousarray(pixels))
     pair = (tmp_path / "0.png", tmp_path / "1.png")
-    ours = estimate(*pair, output=tmp_path / "torch.flo", engine="learned")
+    ours = estimate(*pair, out=tmp_path / "torch.flo", engine="learned")
     assert ours["backend"] == {"backend": "torch", "why": "requested"}
     for name in ENGINES:
-        there = estimate(*pair, output=tmp_path / f"{name}.flo", engine="learned", backend=name)  # type: ignore[arg-type]
+        there = estimate(*pair, out=tmp_path / f"{name}.flo", engine="learned", backend=name)  # type: ignore[arg-type]
         assert there["backend"]["backend"] == name
         assert there["backend"]["why"].startswith("mean difference to torch 0.00")
         flows = [np.fromfile(tmp_path / f"{way}.flo", np.float32, offset=12) for way in ("torch", name)]
@@ -88,7 +88,7 @@ def test_a_video_on_a_backend_has_the_flow_of_torch_and_says_what_computed_it(
 
 def test_engines_without_a_network_have_no_backend(tmp_path: Path) -> None:
     with pytest.raises(ConfigError, match="`backend` openvino: only available for the engine learned, not for dis"):
-        estimate("a.png", "b.png", output=tmp_path / "out.flo", backend="openvino")
+        estimate("a.png", "b.png", out=tmp_path / "out.flo", backend="openvino")
     assert learned_network("torch") is None
 
 

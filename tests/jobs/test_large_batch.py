@@ -34,7 +34,7 @@ def test_clips_spoiled_in_eight_ways_are_listed_and_stop_no_other(tmp_path: Path
     for spoil, file in zip(SPOILERS, files, strict=False):
         spoil(file, file.read_bytes())
     with pytest.raises(PartialFailure, match=r"8 of 24 inputs failed; first error: "):
-        condition_each([], str(tmp_path / "out"), inputs_list=listed, kind="edges")
+        condition_each([], str(tmp_path / "out"), inputs=listed, to="edges")
     status = jobs.status(tmp_path / "out")
     assert (status["clips"], status["done"], status["failed"], status["left"]) == (24, 16, 8, 0)
     assert all("\n" not in reason and len(reason) < 400 for reason in status["failures"].values())
@@ -62,14 +62,14 @@ def test_a_list_changes_options_of_single_clips(tmp_path: Path) -> None:
     lines[0] |= {"output": "named/first.mkv"}
     lines[1] |= {"options": {"end": "1f"}}
     listed.write_text("\n".join(map(json.dumps, lines)))
-    result = condition_each([], str(tmp_path / "out"), inputs_list=listed, kind="edges")
+    result = condition_each([], str(tmp_path / "out"), inputs=listed, to="edges")
     assert [entry["frames"] for entry in result["results"]] == [2, 1, 2]
     assert (tmp_path / "out/named/first.mkv").is_file()
     # The clip whose options change is another piece of work; what is there is not replaced by itself.
     lines[1] |= {"options": {"start": "1f"}}
     listed.write_text("\n".join(map(json.dumps, lines)))
     with pytest.raises(OutputError, match=r"001/labels\.mp4: exists already"):
-        condition_each([], str(tmp_path / "out"), inputs_list=listed, kind="edges")
+        condition_each([], str(tmp_path / "out"), inputs=listed, to="edges")
     for change, error, words in (
         ({"options": {"end": 3}}, ConfigError, r"list\.jsonl:2: options: end: .*string, got 3"),
         ({"options": {"ned": "3f"}}, ConfigError, r"unknown key 'ned'; expected one of .*start, end"),
@@ -79,7 +79,7 @@ def test_a_list_changes_options_of_single_clips(tmp_path: Path) -> None:
         wrong = [lines[0], {"input": lines[1]["input"], **change}]
         listed.write_text("\n".join(map(json.dumps, wrong)))
         with pytest.raises(error, match=words):
-            condition_each([], str(tmp_path / "other"), inputs_list=listed, kind="edges")
+            condition_each([], str(tmp_path / "other"), inputs=listed, to="edges")
     assert not (tmp_path / "other").exists()
 
 
@@ -91,8 +91,8 @@ def test_a_retry_finds_the_commands_that_take_clips_and_nothing_else() -> None:
 
 def test_each_of_several_videos_gets_scores_of_its_own(tmp_path: Path) -> None:
     listed = write_clips(tmp_path, 2)
-    condition_each([], str(tmp_path / "edges"), inputs_list=listed, kind="edges")
-    condition_each([], str(tmp_path / "lines"), inputs_list=listed, kind="lines")
+    condition_each([], str(tmp_path / "edges"), inputs=listed, to="edges")
+    condition_each([], str(tmp_path / "lines"), inputs=listed, to="lines")
     line = f"-q --json evaluate {tmp_path}/edges/**/*.mp4 -o {tmp_path}/scores --target {tmp_path}/lines --metrics psnr".split()
     assert cli.main(line) == 0
     files = sorted((tmp_path / "scores").rglob("labels.json"))
@@ -105,7 +105,7 @@ def test_each_of_several_videos_gets_scores_of_its_own(tmp_path: Path) -> None:
 def test_one_video_with_a_folder_for_its_scores_may_be_measured_against_any_other(tmp_path: Path) -> None:
     listed = write_clips(tmp_path, 1)
     for kind in ("edges", "lines"):
-        condition_each([], str(tmp_path / kind), inputs_list=listed, kind=kind)
+        condition_each([], str(tmp_path / kind), inputs=listed, to=kind)
     (video,), (target,) = (list((tmp_path / kind).rglob("*.mp4")) for kind in ("edges", "lines"))
     target.rename(tmp_path / "other.mp4")
     assert cli.main(f"-q evaluate {video} -o {tmp_path}/scores --target {tmp_path}/other.mp4[0:2] --metrics psnr".split()) == 0
@@ -119,9 +119,12 @@ def test_folders_without_a_batch_and_options_of_another_engine_are_refused(tmp_p
     with pytest.raises(InputError, match="written by the command 'fly', which is unknown in this version"):
         jobs.retry(tmp_path)
     listed = write_clips(tmp_path, 2)
-    for options, words in (({"address": "auto"}, "`address` auto: is for clusters"), ({"gpus": 0.5}, "`gpus_per_worker` 0.5")):
+    for options, words in (
+        ({"address": "auto"}, "`address` auto: is for clusters"),
+        ({"gpus_per_worker": 0.5}, "`gpus_per_worker` 0.5"),
+    ):
         with pytest.raises(ConfigError, match=words):
-            condition_each([], str(tmp_path / "out"), inputs_list=listed, kind="edges", **options)
+            condition_each([], str(tmp_path / "out"), inputs=listed, to="edges", **options)
 
 
 def test_a_simulated_batch_is_no_faster_than_its_parts() -> None:

@@ -126,7 +126,7 @@ def test_the_command_writes_maps_table_head_and_report_that_other_commands_read(
     objects = open_source(tmp_path / "objects.mkv", kind="labels").read(0, LENGTH)
     assert objects[0].pixels.dtype == np.uint16
     assert {int(np.median(frame.pixels[30:38, 20 + 3 * time])) for time, frame in enumerate(objects)} == {2000}
-    again = command.label(str(clip / "images"), [], str(tmp_path / "again.mkv"), head=head_path(out))
+    again = command.label(str(clip / "images"), [], str(tmp_path / "again.mkv"), apply=head_path(out))
     assert again["frames"] == LENGTH
     assert again["painted"] == []
     repeated = open_source(tmp_path / "again.mkv", kind="labels").read(0, LENGTH)

@@ -271,7 +271,7 @@ def test_a_belonging_has_its_own_track_and_is_not_lost_while_it_is_hidden(detect
 
 def test_one_of_several_is_taken_with_a_warning(detector, caplog):
     film([disks(20, 90)] * 2)
-    assert len(vidgen.label("clip.mkv", find="ball").finds.sightings) == 1
+    assert len(vidgen.label("clip.mkv", find="ball").finds.detections) == 1
     assert "shows 2 of these objects; the most prominent one is taken, and 'every ball' takes all" in caplog.text
 
 

@@ -54,9 +54,9 @@ def test_a_file_of_something_else_is_refused_before_anything_is_written(tmp_path
     torch.save({"conv.weight": torch.zeros(3, 3)}, tmp_path / "other.pth")
     write_png(tmp_path / "a.png", np.zeros((32, 32, 3), np.uint8))
     with pytest.raises(CheckpointError, match=r"other\.pth"):
-        condition(str(tmp_path / "a.png"), str(tmp_path / "out.png"), kind="edge-map", edge_network=tmp_path / "other.pth")
+        condition(str(tmp_path / "a.png"), str(tmp_path / "out.png"), to="edge-map", edge_network=tmp_path / "other.pth")
     with pytest.raises(InputError, match="edge-map"):
-        condition(str(tmp_path / "a.png"), str(tmp_path / "out.png"), kind="lines", edge_network=tmp_path / "other.pth")
+        condition(str(tmp_path / "a.png"), str(tmp_path / "out.png"), to="lines", edge_network=tmp_path / "other.pth")
     assert not (tmp_path / "out.png").exists()
 
 
@@ -81,7 +81,7 @@ def test_a_video_is_drawn_with_the_edges_of_the_network(tmp_path: Path) -> None:
     picture = np.zeros((64, 64, 3), np.uint8)
     cv2.line(picture, (8, 32), (56, 32), (255, 255, 255), 1)
     write_png(tmp_path / "a.png", picture)
-    condition(str(tmp_path / "a.png"), str(tmp_path / "out.png"), kind="edge-map", edge_network=tmp_path / "hed.pth")
+    condition(str(tmp_path / "a.png"), str(tmp_path / "out.png"), to="edge-map", edge_network=tmp_path / "hed.pth")
     drawn = read_image(tmp_path / "out.png")[..., 0] == 0
     assert drawn[32, 12:52].all()
     assert drawn.sum() == drawn[32].sum()

@@ -14,10 +14,10 @@ from torch import Tensor, nn
 import vidgen
 from tests import tiny
 from vidgen import translators
-from vidgen.commands.train import train
 from vidgen.errors import ConfigError
 from vidgen.networks.adversary import Adversary
 from vidgen.training import settings as run_settings
+from vidgen.training.train import train
 
 TOY = '''
 """toy: the mean color of every class.

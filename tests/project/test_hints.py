@@ -21,7 +21,7 @@ import vidgen.nn
 from tests import media_clips
 from tests.conftest import REPOSITORY
 from vidgen import cli
-from vidgen.cli.options import as_typed
+from vidgen.cli.options import _OPTIONS_OF_PARAMETERS, as_typed
 from vidgen.commands.deflicker import Deflicker
 from vidgen.errors import InputError
 from vidgen.media.arrays import ArrayFormat
@@ -122,13 +122,6 @@ def options_of(command: click.Command) -> set[str]:
     return {spelling for parameter in command.params for spelling in (*parameter.opts, *parameter.secondary_opts)}
 
 
-def former_names(kind: type[Task]) -> Iterator[str]:
-    """What the functions behind the commands call their options."""
-    yield from kind.former
-    for further in kind.__subclasses__():
-        yield from former_names(further)
-
-
 @cache
 def all_options() -> set[str]:
     return {option for command in commands().values() for option in options_of(command)} | options_of(cli.cli)
@@ -139,7 +132,7 @@ def all_names() -> set[str | None]:
     """Of parameters and of commands."""
     parameters = {parameter.name for command in commands().values() for parameter in command.params}
     parameters |= set(vars(ArrayFormat()))  # only Python has frames in memory
-    return parameters | set(former_names(Task)) | {words[-1] for words in commands()}
+    return parameters | set(_OPTIONS_OF_PARAMETERS) | {words[-1] for words in commands()}
 
 
 @cache

@@ -103,22 +103,22 @@ def test_the_command_writes_edited_label_maps_beside_those_of_the_clip(tmp_path:
     maps = [scene(10 + time).astype(np.uint8) for time in range(5)]
     labels = write_maps(tmp_path / "bird.labels.mkv", maps)
     assert edit_labels(labels)["classes"] == {"id 0": "71.7 %", "id 1": "3.3 %", "id 2": "25.0 %"}
-    result = edit_labels(labels, moves=["id 1:0,-10"], classes=["id 2:id 0"])
+    result = edit_labels(labels, move=["id 1:0,-10"], set_class=["id 2:id 0"])
     assert result["output"] == str(tmp_path / "bird-edited.labels.mkv")
     edited = [frame.pixels for frame in open_source(result["output"], kind="labels")]
     assert len(edited) == 5
     assert (edited[2][10:20, 12:20] == 1).all()
     assert 2 not in edited[2]
-    painted = edit_labels(labels, paints=["id 2:rectangle:0,0,5,3"])
+    painted = edit_labels(labels, paint=["id 2:rectangle:0,0,5,3"])
     assert painted["output"] == str(tmp_path / "bird-edited-2.labels.mkv")
     assert (open_source(painted["output"], kind="labels").read(4, 5)[0].pixels[:4, :6] == 2).all()
     with pytest.raises(ConfigError, match="no class 'head'; known are id 0, id 1, id 2"):
-        edit_labels(labels, turns=["head:10"])
+        edit_labels(labels, rotate=["head:10"])
     with pytest.raises(InputError, match="object 7: is given by number") as caught:
-        edit_labels(labels, turns=["7:10"])
+        edit_labels(labels, rotate=["7:10"])
     assert caught.value.hint.startswith("name a class instead: 'id 0', 'id 1', 'id 2';")
     with pytest.raises(ConfigError, match="`rotate` id 1:fast: expected OBJECT:DEGREES"):
-        edit_labels(labels, turns=["id 1:fast"])
+        edit_labels(labels, rotate=["id 1:fast"])
 
 
 def test_two_classes_can_be_swapped_and_a_moved_object_repainted(tmp_path: Path) -> None:

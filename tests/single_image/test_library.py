@@ -11,7 +11,6 @@ import pytest
 from PIL import Image
 
 from tests import tiny
-from vidgen.commands.train import train
 from vidgen.errors import CheckpointError, ConfigError, InputError
 from vidgen.imaging.pixels import to_tensor
 from vidgen.media import images
@@ -22,6 +21,7 @@ from vidgen.single_image.clips import clip_variation, loop_gap
 from vidgen.single_image.images import InputImage, contact_sheet, difference_mask, read_image
 from vidgen.single_image.models import Patches, Trained, _range_of_colors, _reach
 from vidgen.single_image.options import Shape, SingleImageOptions, Walk
+from vidgen.training.train import train
 
 
 def landscape(height: int = 30, width: int = 36, seed: int = 0) -> np.ndarray:

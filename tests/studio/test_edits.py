@@ -16,7 +16,7 @@ import pytest
 
 from tests.chromium import until
 from tests.media_clips import smooth_frames, write_clip
-from tests.studio.test_server import ask, serving
+from tests.studio.test_server import ask, one_file, serving
 from tests.training.test_recipes import write_maps
 from vidgen.cli import main
 from vidgen.media import images
@@ -56,6 +56,9 @@ class Client:
     def get(self, path: str) -> Answer:
         return Answer(*ask(self.address, f"api/projects{path}"))
 
+    def drop(self, name: str, content: bytes) -> Answer:
+        return Answer(*ask(self.address, "api/drops", data=one_file(name, content)))
+
     def send(self, method: str, path: str, content: Any) -> Answer:
         data = content if isinstance(content, bytes) else json.dumps(content).encode()
         kind = {} if isinstance(content, bytes) else {"Content-Type": "application/json"}
@@ -73,7 +76,7 @@ def client(projects: Path, tmp_path: Path) -> Iterator[Client]:
     clip = write_clip(tmp_path / "clip.mkv", smooth_frames(6, *SIZE))
     with serving(projects) as address:
         found = Client(address)
-        assert found.send("POST", "?name=clip.mkv", clip.read_bytes()).json == {"id": "clip"}
+        assert found.drop("clip.mkv", clip.read_bytes()).json == {"id": "clip"}
         write_maps(projects / "clip" / "clip.labels.mkv", [labels(time) for time in range(6)])
         yield found
 
@@ -219,7 +222,7 @@ def test_an_exported_project_opens_on_another_machine(client: Client, tmp_path: 
     archive = client.get("/clip/archive").content
     with serving(tmp_path / "other") as address:
         other = Client(address)
-        assert other.send("POST", "?name=my+film.zip", archive).json == {"id": "my-film"}
+        assert other.drop("my film.zip", archive).json == {"id": "my-film"}
         found = other.get("/my-film").json
         assert (found["painted"], found["layers"], found["spread"], found["frames"]) == ([2], [1], True, 6)
         assert other.get("/my-film/maps/2").content == labels(2).tobytes()
@@ -242,7 +245,7 @@ def test_an_archive_that_is_no_project_is_refused_and_writes_nothing(
         with zipfile.ZipFile(content, "w") as archive:
             for name in names:
                 archive.writestr(name, "{}")
-    answer = client.send("POST", "?name=other.zip", content.getvalue())
+    answer = client.drop("other.zip", content.getvalue())
     assert answer.status == 400
     assert reason in answer.json["error"]
     assert sorted(path.name for path in projects.iterdir()) == ["clip"]

@@ -51,8 +51,13 @@ def ask(address: str, path: str, *, data: bytes | None = None, method: str | Non
         return error.code, error.headers, error.read()
 
 
+def one_file(name: str, content: bytes) -> bytes:
+    """The body with which the page drops a file."""
+    return json.dumps([[name, len(content)]]).encode() + b"\n" + content
+
+
 def upload(address: str, clip: Path, name: str = "My clip.mkv") -> str:
-    status, _, content = ask(address, f"api/projects?name={urllib.request.quote(name)}", data=clip.read_bytes())
+    status, _, content = ask(address, "api/drops", data=one_file(name, clip.read_bytes()))
     assert status == 200, content
     return json.loads(content)["id"]
 
@@ -85,7 +90,7 @@ def test_the_page_is_small_and_may_load_nothing_from_elsewhere(studio: str) -> N
 
 def test_other_sites_and_other_names_of_this_machine_are_refused(studio: str) -> None:
     assert ask(studio, "api/projects", Host="studio.example")[0] == 403
-    assert ask(studio, "api/projects?name=a.mkv", data=b"x", Origin="http://other.example")[0] == 403
+    assert ask(studio, "api/drops", data=one_file("a.mkv", b"x"), Origin="http://other.example")[0] == 403
     with (
         pytest.raises(Exception, match=r"403|1008|rejected"),
         client.connect(f"ws{studio[4:]}/api/draw?width=64&height=64", origin="http://other.example") as socket,
@@ -158,7 +163,7 @@ def test_a_save_can_be_repeated_by_a_page_that_missed_the_answer(studio: str, cl
 )
 def test_a_file_that_is_no_clip_is_refused_and_leaves_nothing(studio: str, name: str, content: bytes, reason: bytes) -> None:
     before = ask(studio, "api/projects")[2]
-    status, _, answer = ask(studio, f"api/projects?name={name}", data=content, method="POST")
+    status, _, answer = ask(studio, "api/drops", data=one_file(name, content))
     assert status == 400
     assert reason in answer
     assert ask(studio, "api/projects")[2] == before
@@ -171,7 +176,7 @@ def test_an_image_of_20000_by_20000_pixels_is_refused(studio: str) -> None:
     head = struct.pack(">IIBBBBB", 20_000, 20_000, 1, 0, 0, 0, 0)
     rows = zlib.compress(bytes(20_000 * 2501), 1)
     png = b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR", head) + chunk(b"IDAT", rows) + chunk(b"IEND", b"")
-    status, _, content = ask(studio, "api/projects?name=huge.png", data=png, method="POST")
+    status, _, content = ask(studio, "api/drops", data=one_file("huge.png", png))
     assert status == 400
     assert b"64 million pixels" in content
 

@@ -19,26 +19,22 @@ from tests.studio.test_server import serving
 from vidgen.media import images
 from vidgen.studio.jobs import Jobs
 
-ROUTES = ["/api/drops", "/api/projects?name=drive.mp4"]
 
-
-def begin_upload(address: str, route: str, num_bytes: int) -> closing[http.client.HTTPConnection]:
+def begin_upload(address: str, num_bytes: int) -> closing[http.client.HTTPConnection]:
     start = json.dumps([["drive.mp4", num_bytes]]).encode() + b"\n"
     connection = http.client.HTTPConnection(address.removeprefix("http://"), timeout=60)
-    connection.request("POST", route, start, {"Origin": address, "Content-Length": str(len(start) + num_bytes)})
+    connection.request("POST", "/api/drops", start, {"Origin": address, "Content-Length": str(len(start) + num_bytes)})
     return closing(connection)
 
 
-@pytest.mark.parametrize("route", ROUTES)
-def test_too_large_an_upload_is_refused_before_it_is_sent(tmp_path: Path, route: str) -> None:
-    with serving(tmp_path) as address, begin_upload(address, route, 9 << 30) as connection:
+def test_too_large_an_upload_is_refused_before_it_is_sent(tmp_path: Path) -> None:
+    with serving(tmp_path) as address, begin_upload(address, 9 << 30) as connection:
         assert "larger than 8 GiB" in json.load(connection.getresponse())["error"]
 
 
-@pytest.mark.parametrize("route", ROUTES)
-def test_a_stopped_upload_leaves_no_file_and_no_error(tmp_path: Path, route: str, caplog: pytest.LogCaptureFixture) -> None:
+def test_a_stopped_upload_leaves_no_file_and_no_error(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     with serving(tmp_path) as address:
-        with begin_upload(address, route, 1000):
+        with begin_upload(address, 1000):
             until(lambda: os.listdir(tmp_path))
         until(lambda: not os.listdir(tmp_path))
     assert not caplog.records

@@ -11,13 +11,7 @@ GROUPS = ("benchmarks", "building", "stress")
 
 
 def test_the_readme_has_one_row_for_each_tool() -> None:
-    loose = [path for path in TOOLS.glob("[!._]*") if not path.is_symlink() and path.name not in (*GROUPS, "README.md")]
+    loose = [path for path in TOOLS.glob("[!._]*") if path.name not in (*GROUPS, "README.md")]
     tools = [path.name for path in loose] + [path.name for group in GROUPS for path in (TOOLS / group).glob("*.py")]
     rows = re.findall(r"(?m)^\| `(?:\.\./)?([\w.-]+)/?` \|", (TOOLS / "README.md").read_text(encoding="utf-8"))
     assert sorted(rows) == sorted(tools)
-
-
-def test_the_paths_of_earlier_releases_lead_to_their_tools() -> None:
-    links = [path for path in TOOLS.iterdir() if path.is_symlink()]
-    assert TOOLS / "bench.py" in links
-    assert all(link.resolve(strict=True).name == link.name for link in links)

@@ -20,8 +20,8 @@ from safetensors.torch import load_file
 
 from tests import tiny
 from tests.conftest import REPOSITORY
-from vidgen.commands.train import train
 from vidgen.errors import ConfigError, Unfinished
+from vidgen.training.train import train
 
 ENVIRONMENT = {**os.environ, "OMP_NUM_THREADS": "1", "PYTHONPATH": str(REPOSITORY), "PYTHONUNBUFFERED": "1"}
 

@@ -10,7 +10,6 @@ import numpy as np
 import pytest
 
 from tests.media_clips import write_clip
-from vidgen.commands.train import train
 from vidgen.config import dump
 from vidgen.data.excerpts import excerpts, footage_of
 from vidgen.data.sequences import find_sequences, find_table
@@ -24,6 +23,7 @@ from vidgen.scene.footage import Footage
 from vidgen.training import recipes
 from vidgen.training.recipes import choose, work_size
 from vidgen.training.settings import load_run_config
+from vidgen.training.train import train
 
 
 def pictures(count: int, height: int = 48, width: int = 96, seed: int = 0) -> list[np.ndarray]:

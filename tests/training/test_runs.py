@@ -24,11 +24,11 @@ from tests import tiny
 from tests.conftest import REPOSITORY
 from tests.media_clips import FaultyOperations
 from vidgen import cli, durable
-from vidgen.commands.train import train
 from vidgen.errors import BusyError, CheckpointError, ConfigError, InputError, OutputError, TrainingError
 from vidgen.runtime import Runtime
 from vidgen.training import run, timing
 from vidgen.training import settings as run_settings
+from vidgen.training.train import train
 from vidgen.translators import available
 from vidgen.weights import checkpoints, files
 

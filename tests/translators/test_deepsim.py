@@ -8,10 +8,10 @@ import numpy as np
 import pytest
 
 from tests.conftest import REPOSITORY
-from vidgen.commands.train import train
 from vidgen.commands.translate import translate
 from vidgen.errors import InputError
 from vidgen.media.images import read_image, write_png
+from vidgen.training.train import train
 
 TINY = (
     "model.generator={base_channels: 4, num_downsamplings: 2, num_blocks: 1}",
@@ -62,7 +62,7 @@ def test_edges_over_labels_make_a_model_that_reads_both(pair, tmp_path):
     edit, out = str(pair / "edits" / "1.png"), str(tmp_path / "one.png")
     with pytest.raises(InputError, match="images to detect edges in"):
         translate(run, [edit], out)
-    assert translate(run, [edit], out, further=[f"edges={pair / 'image.png'}"])["frames"] == 1
+    assert translate(run, [edit], out, input=[f"edges={pair / 'image.png'}"])["frames"] == 1
 
 
 def test_two_sources_are_fused(tmp_path):
@@ -76,4 +76,4 @@ def test_two_sources_are_fused(tmp_path):
     assert '"gradient"' in metrics
     assert '"l1"' in metrics
     sources = [str(tmp_path / "data" / role / "0.png") for role in ("source", "source2")]
-    assert translate(run, sources[:1], str(tmp_path / "fused.png"), further=[f"source2={sources[1]}"])["frames"] == 1
+    assert translate(run, sources[:1], str(tmp_path / "fused.png"), input=[f"source2={sources[1]}"])["frames"] == 1

@@ -11,12 +11,12 @@ import pytest
 import skimage.data
 import torch
 
-from vidgen.commands.train import train
 from vidgen.errors import ConfigError, InputError
 from vidgen.inference.model import Model
 from vidgen.media import images
 from vidgen.runtime import Runtime
 from vidgen.training.loop import LoopSettings, StepRecord, Trainer
+from vidgen.training.train import train
 from vidgen.translators import singan
 from vidgen.types import Batch, Condition, Step
 from vidgen.weights.checkpoints import find_weights
@@ -234,7 +234,7 @@ def test_what_a_scale_learns_with_is_no_state_of_the_module(learned: singan.SinG
     batch = Batch(Condition(frames=picture[:, :, :0]), picture)
     output, _ = learned.rollout(batch, Step(stage), learned.memory(stage, batch))
     for phase in learned.phases(stage):
-        learned.losses(phase, Step(stage), batch, learned.again(phase, Step(stage), batch, output), {})
+        learned.losses(phase, Step(stage), batch, learned.next_output(phase, Step(stage), batch, output), {})
     assert set(vars(learned)) == before
     assert not any(isinstance(value, dict | torch.Tensor) for name, value in vars(learned).items() if not name.startswith("_"))
     learned.eval()

@@ -10,9 +10,9 @@ import numpy as np
 import pytest
 
 from vidgen.commands import evaluate
-from vidgen.commands.train import train
 from vidgen.commands.translate import translate
 from vidgen.media.images import read_image, write_png
+from vidgen.training.train import train
 
 SIDE, NUM_TRAINED, NUM_HELD_OUT = 32, 24, 8
 SHAPES = {"disc": (205, 60, 50), "square": (60, 90, 200), "triangle": (70, 170, 80)}
@@ -64,7 +64,7 @@ def test_shapes_take_the_color_of_their_class_within_their_sketch(tmp_path: Path
     assert all(np.isfinite(value) for value in last["losses"].values())
     held_out = tmp_path / "held_out"
     for shape in SHAPES:
-        translate(tmp_path / "run", [str(held_out / "sketches" / shape)], str(tmp_path / "generated" / shape), class_name=shape)
+        translate(tmp_path / "run", [str(held_out / "sketches" / shape)], str(tmp_path / "generated" / shape), class_=shape)
     pictures, real, drawn = (
         np.stack([read_image(path).astype(float) for shape in SHAPES for path in sorted((folder / shape).glob("*.png"))])
         for folder in (tmp_path / "generated", held_out / "photos", held_out / "sketches")

@@ -8,7 +8,7 @@ from torch import Tensor
 
 import vidgen
 from tests import tiny
-from vidgen.commands.train import train
+from vidgen.training.train import train
 from vidgen.translators import vid2vid
 from vidgen.translators.vid2vid import Vid2Vid
 from vidgen.types import Batch, Condition

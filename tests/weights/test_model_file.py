@@ -15,10 +15,10 @@ import vidgen
 from tests import tiny
 from vidgen import durable
 from vidgen.commands.models import info, slim
-from vidgen.commands.train import train
 from vidgen.errors import CheckpointError, ConfigError
 from vidgen.inference.model import Model
 from vidgen.media.labels import LabelTable
+from vidgen.training.train import train
 from vidgen.translators import pix2pixhd, vid2vid
 from vidgen.weights import model_file
 from vidgen.weights.checkpoints import find_weights
@@ -55,17 +55,6 @@ def test_a_model_file_of_the_first_release_translates_in_any_later_one(
     frames = list(model.translate(str(data / "labels" / "clip0")))
     assert [frame.shape for frame in frames] == [(tiny.HEIGHT, tiny.WIDTH, 3)] * 3
     assert model.trained_size == (tiny.HEIGHT, tiny.WIDTH)
-
-
-def test_a_program_written_for_the_first_release_runs(tmp_path: Path) -> None:
-    from vidgen.model import Model as First
-
-    data = tiny.write_data(tmp_path / "data", num_sequences=1, num_frames=1)
-    model = First.load(OLD)
-    assert (model.settings.model.kind, model.settings.data.condition.labels.num_classes) == ("vid2vid", 4)
-    with pytest.raises(ConfigError, match="sees its own earlier frames"):
-        list(model.translate(str(data / "labels" / "clip0"), steady=0.5, work_size="input"))
-    assert len(list(model.translate(str(data / "labels" / "clip0"), work_size="input"))) == 1
 
 
 def test_no_random_weights_are_drawn_for_a_model_that_is_loaded(tmp_path: Path) -> None:

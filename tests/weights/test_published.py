@@ -55,7 +55,7 @@ def street_files(parity_root: Path, tmp_path: Path) -> list[str]:
 def test_an_imported_vid2vid_generator_gives_the_originals_output(parity_root: Path, tmp_path: Path) -> None:
     for name, options in (("vid2vid_composite", {}), ("vid2vid_composite_fg", {"foreground": [1]})):
         weights, values = _parity(parity_root / f"{name}.npz")
-        model = vidgen.load(str(_import(tmp_path, _save(tmp_path, G0=weights), labels="7", **options)), precision="fp32")
+        model = vidgen.load(str(_import(tmp_path, _save(tmp_path, G0=weights), label_table="7", **options)), precision="fp32")
         with torch.no_grad():
             made = model.translator.generator[0](
                 values["input/condition"], values["input/previous"], foreground_mask=values.get("input/foreground_mask")
@@ -66,7 +66,7 @@ def test_an_imported_vid2vid_generator_gives_the_originals_output(parity_root: P
 
 @pytest.mark.long
 def test_an_imported_model_with_a_finer_scale_translates(street_files: list[str], tmp_path: Path) -> None:
-    file = _import(tmp_path, street_files, labels="7", foreground=[1], size="64x32")
+    file = _import(tmp_path, street_files, label_table="7", foreground=[1], size="64x32")
     for index in range(3):
         write_png(tmp_path / "maps" / f"{index}.png", np.full((32, 64), index, np.uint8))
     frames = list(vidgen.load(str(file)).translate(str(tmp_path / "maps")))
@@ -86,7 +86,7 @@ def test_an_imported_model_with_a_finer_scale_translates(street_files: list[str]
 def test_a_judge_of_motion_is_imported_where_its_file_is_given(parity_root: Path, tmp_path: Path) -> None:
     coarse, _ = _parity(parity_root / "vid2vid_composite.npz")
     judge, values = _parity(parity_root / "vid2vid_temporal_discriminator.npz")
-    file = _import(tmp_path, _save(tmp_path, G0=coarse, D_T0=judge), labels="7")
+    file = _import(tmp_path, _save(tmp_path, G0=coarse, D_T0=judge), label_table="7")
     translator = vidgen.load(str(file), precision="fp32").translator
     with torch.no_grad():
         judged = translator.temporal_discriminators[0](values["input/windows"])
@@ -116,7 +116,7 @@ def test_the_published_street_channels_mean_cityscapes_with_instances(parity_roo
     assert told["data"]["condition"]["instances"] == "instances"
     assert json.loads(find_weights(file)[0].metadata["labels"])["names"][26] == "car"
     with pytest.raises(ConfigError, match="12 classes, but the model reads 36"):
-        _import(tmp_path, _reading(parity_root, tmp_path, 36), labels="camvid")
+        _import(tmp_path, _reading(parity_root, tmp_path, 36), label_table="camvid")
 
 
 @pytest.mark.parametrize(("num_channels", "num_pictures", "edges"), [(6, 2, False), (3, 1, False), (1, 0, True)])
@@ -136,7 +136,7 @@ def test_batch_norms_without_a_batch_count_load(parity_root: Path, tmp_path: Pat
     assert means
     counts = {key.replace("running_mean", "num_batches_tracked") for key in means}
     state = {key: value for key, value in batch.items() if key not in counts}
-    tensors = find_weights(_import(tmp_path, _save(tmp_path, G0=state), labels="7"))[0].tensors
+    tensors = find_weights(_import(tmp_path, _save(tmp_path, G0=state), label_table="7"))[0].tensors
     assert {int(value) for key, value in tensors.items() if key.startswith("generator") and key.endswith("tracked")} == {0}
 
 
@@ -175,17 +175,17 @@ def test_keys_that_do_not_fit_are_refused_by_name(parity_root: Path, tmp_path: P
     elif fault == "code":
         torch.save({"a": print}, files[0])
     with pytest.raises((CheckpointError, ConfigError), match=message):
-        _import(tmp_path, files, labels="7")
+        _import(tmp_path, files, label_table="7")
     assert not (tmp_path / "imported.safetensors").exists()
 
 
 def test_a_role_can_be_stated_and_an_output_is_not_overwritten(parity_root: Path, tmp_path: Path) -> None:
     weights, _ = _parity(parity_root / "vid2vid_composite.npz")
     torch.save(weights, tmp_path / "street.pth")
-    told = models.import_weights([f"G0={tmp_path / 'street.pth'}"], "vid2vid", tmp_path / "w.safetensors", labels="7")
+    told = models.import_weights([f"G0={tmp_path / 'street.pth'}"], "vid2vid", tmp_path / "w.safetensors", label_table="7")
     assert told["parameters"] > told["generator_parameters"] > 0
     with pytest.raises(OutputError, match="exists already"):
-        models.import_weights([f"G0={tmp_path / 'street.pth'}"], "vid2vid", tmp_path / "w.safetensors", labels="7")
+        models.import_weights([f"G0={tmp_path / 'street.pth'}"], "vid2vid", tmp_path / "w.safetensors", label_table="7")
 
 
 @pytest.mark.parametrize("name", ["pix2pixhd_global", "pix2pixhd_local"])
@@ -193,7 +193,7 @@ def test_an_imported_pix2pixhd_generator_gives_the_originals_image(parity_root: 
     weights, values = _parity(parity_root / f"{name}.npz")
     judge, judged = _parity(parity_root / "pix2pixhd_discriminator.npz")
     statistics = {"model.2.running_mean": torch.ones(4), "model.2.running_var": torch.ones(4)}  # as the oldest files hold
-    file = _import(tmp_path, _save(tmp_path, G={**weights, **statistics}, D=judge), "pix2pixhd", labels="none")
+    file = _import(tmp_path, _save(tmp_path, G={**weights, **statistics}, D=judge), "pix2pixhd", label_table="none")
     translator = vidgen.load(str(file), precision="fp32").translator
     with torch.no_grad():
         made = translator.translate(Condition(frames=values["input/condition"][None]))[0].frames[0]
@@ -206,7 +206,7 @@ def test_an_imported_pix2pixhd_generator_gives_the_originals_image(parity_root: 
 def test_an_imported_encoder_gives_the_originals_features(parity_root: Path, tmp_path: Path) -> None:
     weights, _ = _parity(parity_root / "pix2pixhd_global.npz")
     encoder, values = _parity(parity_root / "pix2pixhd_encoder.npz")
-    file = _import(tmp_path, _save(tmp_path, G=weights, E=encoder), "pix2pixhd", labels="2")
+    file = _import(tmp_path, _save(tmp_path, G=weights, E=encoder), "pix2pixhd", label_table="2")
     model = vidgen.load(str(file), precision="fp32")
     assert (model.num_style_channels, model.condition.instances) == (3, "instances")
     with torch.no_grad():
@@ -276,7 +276,7 @@ def test_clusters_become_the_styles_that_are_found_beside_the_imported_weights(p
     clusters[()] = {1: np.array([[0.1, 0.2, 0.3], [0.4, 0.5, 0.6]])}
     np.save(tmp_path / "features_clustered_010.npy", clusters, allow_pickle=True)
     files = [*_save(tmp_path, G=weights, E=encoder), str(tmp_path / "features_clustered_010.npy")]
-    file = _import(tmp_path, files, "pix2pixhd", labels="2")
+    file = _import(tmp_path, files, "pix2pixhd", label_table="2")
     style = choose_style(vidgen.load(str(file)), chosen=["class 1=1"])
     assert style is not None
     assert style.of_class[1] == pytest.approx([0.4, 0.5, 0.6])

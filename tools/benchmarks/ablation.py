@@ -17,11 +17,11 @@ import click
 import numpy as np
 
 import vidgen
-from vidgen.commands.train import train
 from vidgen.evaluation import evaluate
 from vidgen.inference.model import Options
 from vidgen.media.frames import open_source
 from vidgen.media.images import write_png
+from vidgen.training.train import train
 
 VARIANTS: dict[str, tuple[str, ...]] = {
     "the recipe": (),

@@ -20,13 +20,13 @@ from rich.console import Console
 from rich.table import Table
 
 from vidgen import durable
-from vidgen.commands.train import train
 from vidgen.data.augment import deform
 from vidgen.imaging import conditions
 from vidgen.inference.model import Model, Options
 from vidgen.media.images import read_image, read_labels, write_png
 from vidgen.metrics.distribution import PatchSample
 from vidgen.metrics.quality import ssim
+from vidgen.training.train import train
 
 RUNS = {"without": "data.augment.thin_plate=0", "with": "data.augment.thin_plate=0.99"}
 

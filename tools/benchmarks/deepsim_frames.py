@@ -24,7 +24,6 @@ from rich.console import Console
 from rich.table import Table
 
 from vidgen import durable
-from vidgen.commands.train import train
 from vidgen.evaluation.measure import evaluate
 from vidgen.evaluation.networks import WeightsFile, load_networks
 from vidgen.imaging import conditions
@@ -34,6 +33,7 @@ from vidgen.media.frames import open_source
 from vidgen.media.images import read_image, write_png
 from vidgen.media.labels import LabelTable
 from vidgen.metrics.learned import single_image_distance
+from vidgen.training.train import train
 
 PRIMITIVES = ("labels", "edges", "both")
 EDGES = "low: 100, high: 200, blur: 0.5"

@@ -81,9 +81,9 @@ def table(data: Path, out: Path, seed: int, side: int, budget_seconds: float, me
                     data / f"{name}.png",
                     out / f"{name}_{method}.png",
                     method=method,  # type: ignore[arg-type]
-                    budget_seconds=None if method == "patch" else budget_seconds,
+                    time_limit=None if method == "patch" else budget_seconds,
                     max_size=str(side),
-                    model=None if method == "patch" else out / "models" / f"{name}_{method}_{side}",
+                    run=None if method == "patch" else out / "models" / f"{name}_{method}_{side}",
                     score=True,
                     seed=seed,
                     overwrite=True,

@@ -163,7 +163,7 @@ def pairs(data: Path) -> Iterator[tuple[str, np.ndarray, np.ndarray]]:
 @click.option("-o", "--out", type=click.Path(path_type=Path), required=True)
 def score(model: Path, data: Path, out: Path) -> None:
     """Fuse the pairs in DATA, measure the results, and put them side by side."""
-    translate(model, [str(data / "source")], f"{out / 'fused'}/", further=[f"source2={data / 'source2'}"], overwrite=True)
+    translate(model, [str(data / "source")], f"{out / 'fused'}/", input=[f"source2={data / 'source2'}"], overwrite=True)
     for name, first, second in pairs(data):
         write_png(out / "average" / name, ((first.astype(np.uint16) + second + 1) // 2).astype(np.uint8))
         write_png(out / "sharper" / name, sharper(first, second))

@@ -79,13 +79,11 @@ def _load(words: tuple[str, ...], row: Row | Table) -> click.Command:
         from vidgen.cli.completion import completion
 
         return completion
-    from vidgen.cli.old import old_options
     from vidgen.cli.options import command_for
 
     module, _, kind = row.task.partition(":")
     task: type[Task] = getattr(importlib.import_module(f"vidgen.commands.{module}"), kind)
     command = command_for(name, task, run, ACTIVITIES.get(" ".join(words)))
-    command.params += old_options(" ".join(words), command.params)
     if headings := option_headings(" ".join(words)):
         command.group_options(headings)
     return command
@@ -193,10 +191,6 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 def _run(arguments: list[str], screen: Screen) -> int:
     screen.start_log()
-    if "evaluate" in arguments:
-        from vidgen.cli.old import of_today
-
-        arguments = of_today(arguments)
     try:
         with cli.make_context("vidgen", arguments, obj=screen) as context:
             cli.invoke(context)

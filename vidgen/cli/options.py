@@ -20,7 +20,6 @@ from vidgen.cli.help import USUAL_HEADING
 from vidgen.cli.progress import display
 from vidgen.cli.screen import Screen, global_options
 from vidgen.commands.answers import summarize
-from vidgen.deprecation import deprecated
 from vidgen.errors import VidgenError
 from vidgen.media.paths import expanded
 from vidgen.progress import shown_on
@@ -29,6 +28,16 @@ from vidgen.tasks import Argument, Duration, Task
 log = logging.getLogger(__name__)
 
 _PARAMETER = re.compile(r"`\w+`")
+
+_OPTIONS_OF_PARAMETERS = {
+    "class_name": "class",
+    "compiled": "compile",
+    "further": "input",
+    "inverted": "invert",
+    "labels": "label_encoding",
+    "weights": "pretrained",
+}
+"""The options that set the parameters which the Python interface, and so its messages, call otherwise."""
 
 _NUM_SHORT_EXAMPLES = 3
 
@@ -68,92 +77,13 @@ class Number(click.FloatRange):
         return number
 
 
-OLD_VARIABLES = {
-    "BUDGET": "BUDGET_SECONDS",
-    "FPS": "FRAME_RATE",
-    "FROM": "SYSTEM",
-    "MEASURE": "MEASURE_ON",
-    "MOVE": "MOVES",
-    "OTHER": "OTHERS",
-    "OUT": "OUTPUT",
-    "PAINT": "PAINTS",
-    "REMOVE": "REMOVALS",
-    "SET": "SETS",
-    "STEPS": "NUM_STEPS",
-    "STYLE": "CHOSEN",
-    "TIME_LIMIT": "TIME_LIMIT_SECONDS",
-}
-"""Endings of environment variables in 0.1 that were not named after their option."""
-
-
 class Option(click.Option):
     """An option with an environment variable named after it, such as VIDGEN_TRANSLATE_LABEL_ENCODING."""
 
     def resolve_envvar_value(self, ctx: click.Context) -> str | None:
         """Look the value up."""
         words = max(self.opts, key=len).lstrip("-").replace("-", "_").upper()
-        names = [words, OLD_VARIABLES[words]] if words in OLD_VARIABLES else [words]
-        return next(filter(None, (os.environ.get(f"{ctx.auto_envvar_prefix}_{name}") for name in names)), None)
-
-
-class OldOption(Option):
-    """A hidden option from an earlier release; forwards its value to its replacement and logs the new name."""
-
-    def __init__(
-        self, names: Sequence[str], *, instead: str, convert: Callable[[Any], Any] = lambda value: value, **options: Any
-    ) -> None:
-        super().__init__([*names, "old_" + names[0].lstrip("-").replace("-", "_")], hidden=True, **options)
-        self.instead = instead
-        self.convert_value = convert
-
-    def hand_over(self, context: click.Context) -> None:
-        """Move the value to the new option.
-
-        Raises:
-            click.UsageError: both were given.
-        """
-        assert self.name is not None
-        value = context.params.pop(self.name)
-        if not is_given(context, self):
-            return
-        new = next(parameter for parameter in context.command.params if self.instead in parameter.opts)
-        assert new.name is not None
-        if is_given(context, new) and not new.multiple:
-            raise click.UsageError(f"{self.opts[0]} is the old name of {self.instead}; give only {self.instead}.", context)
-        deprecated(f"the option {self.opts[0]}", self.instead)
-        value = self.convert_value(value)
-        context.params[new.name] = (*context.params[new.name], *value) if new.multiple else value
-
-
-class OldArgument(click.Argument):
-    """An argument from an earlier release that is now an option; hidden in the usage line."""
-
-    def __init__(self, name: str, *, instead: str, **options: Any) -> None:
-        super().__init__([name], required=False, **options)
-        self.instead = instead
-
-    def get_usage_pieces(self, ctx: click.Context) -> list[str]:
-        """None."""
-        return []
-
-    def hand_over(self, context: click.Context) -> None:
-        """Move the value to the option.
-
-        Raises:
-            click.UsageError: both were given, or neither.
-        """
-        assert self.name is not None
-        value = context.params.pop(self.name)
-        new = next(parameter for parameter in context.command.params if self.instead in parameter.opts)
-        assert new.name is not None
-        if value is not None and is_given(context, new):
-            raise click.UsageError(f"{value}: given twice; use only {new.opts[0]}.", context)
-        if value is not None:
-            words = context.command_path
-            deprecated(f"{words} {value}", f"{words} {new.opts[0]} {value}")
-            context.params[new.name] = value
-        elif not is_given(context, new):
-            raise click.MissingParameter(ctx=context, param=new)
+        return os.environ.get(f"{ctx.auto_envvar_prefix}_{words}") or None
 
 
 def is_given(context: click.Context, parameter: click.Parameter) -> bool:
@@ -183,9 +113,6 @@ class Command(click.Command):
         """Run the command with logging and progress on stderr, and print its result."""
         screen = context.ensure_object(Screen)
         screen.start_log()
-        for parameter in self.params:
-            if isinstance(parameter, OldOption | OldArgument):
-                parameter.hand_over(context)
         with shown_on(screen.interruptions.noticed_by(display())):
             result = super().invoke(context)
         if result is not None:
@@ -290,7 +217,8 @@ def command_for(name: str, kind: type[Task], run: Callable[[Task], Any], activit
 def as_typed(kind: type[Task], message: str) -> str:
     """Replace parameter names in backticks with the command's options in a message."""
     names = {name.removesuffix("_"): name.removesuffix("_") for name in kind.options()}
-    for name, option in {**kind.former, **names}.items():
+    others = {name: option for name, option in _OPTIONS_OF_PARAMETERS.items() if option in names}
+    for name, option in (others | names).items():
         message = message.replace(f"`{name}`", f"--{option.replace('_', '-')}")
     return message
 

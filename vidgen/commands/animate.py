@@ -6,7 +6,7 @@ import itertools
 import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal
+from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 from pydantic import AfterValidator, Field
 
@@ -81,7 +81,6 @@ class Animate(Shaped, OneImage, ClipTask):
         "vidgen animate clip.mp4 -o longer.mp4 --num-frames 200"
         "\nvidgen animate painting.png --mask mask.png --direction 1.5,0 -o river.mp4"
     )
-    former: ClassVar = {**ClipTask.former, **OneImage.former, "frame_rate": "fps"}
 
     clips: Annotated[Clips, Argument("[SOURCE]...", several="all", decides=False)] = ()
     out: Annotated[Source | None, Option("PATH", "-o", several="all", decides=False)] = None
@@ -341,5 +340,5 @@ class Animate(Shaped, OneImage, ClipTask):
 
 
 def animate_each(inputs: Sequence[str], out: str | None = None, **options: Any) -> dict[str, Any]:
-    """Animate one or many images and clips; `options` are those of `Animate`, with current or 0.2 names."""
-    return call(Animate, inputs=inputs, out=out, **options)
+    """Animate one or many images and clips; `options` are those of `Animate`."""
+    return call(Animate, clips=inputs, out=out, **options)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Annotated, Any, ClassVar
+from typing import Annotated, Any
 
 import pydantic
 
@@ -24,7 +24,6 @@ class Bench(Task):
     """Measure the speed and accuracy of every backend."""
 
     examples = "vidgen bench runs/street --size 512x256"
-    former: ClassVar = {"sizes": "size"}
 
     model: Annotated[Path, Argument("MODEL")]
     size: Annotated[tuple[Annotated[str, pydantic.AfterValidator(_size)], ...], Option("WxH")] = ()

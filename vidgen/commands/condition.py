@@ -6,7 +6,7 @@ import json
 from collections.abc import Sequence
 from contextlib import ExitStack
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal
+from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 from pydantic import Field
 
@@ -38,7 +38,6 @@ class Condition(Cut, ClipTask):
     """Draw the edges, lines, poses or faces of a video."""
 
     examples = "vidgen condition drive.mp4 --to edges -o edges.mp4\nvidgen condition drive.mp4 --to pose --points poses -o pose.mp4"
-    former: ClassVar = {**ClipTask.former, "clip": "clips", "kind": "to", "frame_rate": "fps"}
 
     clips: Annotated[Clips, Argument("[CLIP]...", several="all", decides=False)] = ()
     to: Annotated[Literal["edges", "edge-map", "lines", "distance", "pose", "body", "hands", "face", "densepose"], Option()]
@@ -169,8 +168,8 @@ class Condition(Cut, ClipTask):
 
 
 def condition_each(inputs: Sequence[str], out: str, **options: Any) -> dict[str, Any]:
-    """Draw the conditions of one or many clips; `options` are those of `Condition`, with current or 0.2 names."""
-    return call(Condition, inputs=inputs, out=out, **options)
+    """Draw the conditions of one or many clips; `options` are those of `Condition`."""
+    return call(Condition, clips=inputs, out=out, **options)
 
 
 def condition(clip: str, out: str, **options: Any) -> dict[str, Any]:

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from pathlib import Path
-from typing import Annotated, Any, ClassVar
+from typing import Annotated, Any
 
 from vidgen import config, durable
-from vidgen.commands.functions import call
 from vidgen.errors import ConfigError
 from vidgen.system.platforms import quoted
 from vidgen.tasks import Argument, Option, Overwrite, Sets, Task
@@ -47,7 +46,6 @@ class CheckConfiguration(Task):
     """
 
     examples = "vidgen config check street.yaml --set train.batch_size=2"
-    former: ClassVar = {"sets": "set"}
 
     file: Annotated[Path, Argument("FILE")]
     set: Sets = ()
@@ -84,7 +82,6 @@ class ShowConfiguration(Task):
     """
 
     examples = "vidgen config show vid2vid/street"
-    former: ClassVar = {"sets": "set"}
 
     file: Annotated[Path, Argument("FILE")]
     set: Sets = ()
@@ -113,7 +110,6 @@ class NewConfiguration(Task):
     """Write a commented configuration template."""
 
     examples = "vidgen config new mine.yaml --model vid2vid"
-    former: ClassVar = {"kind": "model"}
 
     file: Annotated[Path, Argument("FILE", reads=False)]
     model: Annotated[str, Option("NAME")] = "vid2vid"
@@ -177,8 +173,3 @@ class Schema(Task):
     def to_text(self, result: dict[str, Any]) -> str:
         """The schema as JSON."""
         return json.dumps(result, indent=2)
-
-
-def check(file: Path, sets: Sequence[str] = (), *, settings_only: bool = False) -> dict[str, Any]:
-    """See `CheckConfiguration`."""
-    return call(CheckConfiguration, file=file, set=sets, settings_only=settings_only)

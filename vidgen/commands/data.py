@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import Annotated, Any, ClassVar, Literal
+from typing import Annotated, Any, Literal
 
 from pydantic import Field
 
@@ -29,8 +29,6 @@ _MAX_LISTED = 20
 
 class Checked(Task):
     """A data set, read by a configuration or by the names of its folders."""
-
-    former: ClassVar = {"sets": "set"}
 
     root: Annotated[Path, Argument("ROOT")]
     config: Path | None = None
@@ -250,7 +248,6 @@ class PreviewData(Task):
     """Draw a contact sheet, with label maps in color."""
 
     examples = "vidgen data preview datasets/street -o preview.png"
-    former: ClassVar = {"show_edge_maps": "edge_maps"}
 
     root: Annotated[Path, Argument("ROOT")]
     out: Annotated[Path, Option(also="-o")]

@@ -98,8 +98,8 @@ class Demo(Task):
         """Create the demo; `index.html` shows it."""
         from vidgen.commands.edit import edit_labels
         from vidgen.commands.label import label
-        from vidgen.commands.train import train
         from vidgen.commands.translate import translate
+        from vidgen.training.train import train
 
         out, seed, overwrite, minutes = self.out, self.seed, self.overwrite, (self.time_limit or 240) / 60
         if self.street:

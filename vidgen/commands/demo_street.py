@@ -13,7 +13,6 @@ import numpy as np
 
 import vidgen
 from vidgen import durable, progress
-from vidgen.commands.train import train
 from vidgen.data.street import Street, StreetFrame, write_clip
 from vidgen.evaluation.measure import evaluate
 from vidgen.evaluation.report import Report
@@ -23,6 +22,7 @@ from vidgen.media.images import write_png
 from vidgen.media.labels import STREET
 from vidgen.pages import players, templates
 from vidgen.system.platforms import quoted
+from vidgen.training.train import train
 from vidgen.weights import checkpoints
 
 log = logging.getLogger(__name__)

@@ -8,7 +8,7 @@ import os
 import time
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Annotated, Any, ClassVar
+from typing import Annotated, Any
 
 from vidgen import durable, file_types
 from vidgen.commands.answers import written_video
@@ -63,19 +63,6 @@ class EditLabels(EditOptions, Conditioning, Styles, Compute):
         "vidgen edit-labels runs/street labels.mkv --move car:0,0@0s --move car:40,0@2s -o moved.mp4\n"
         "vidgen edit-labels runs/street labels.mkv --bend tree:30 --over street.mp4 -o windy.mp4"
     )
-    former: ClassVar = {
-        "output": "out",
-        "further": "input",
-        "classes": "set_class",
-        "removals": "remove",
-        "moves": "move",
-        "scales": "scale",
-        "turns": "rotate",
-        "copies": "copy",
-        "paints": "paint",
-        "object_styles": "set_style",
-        "chosen": "style",
-    }
 
     model: Annotated[Path, Argument("MODEL")]
     labels: Annotated[Source | None, Argument("[LABELS]")] = None
@@ -208,5 +195,5 @@ def _outputs(labels: str, output: Path | None, model: Path | None, overwrite: bo
 
 
 def edit_labels(model: Path, labels: str | None = None, output: Path | None = None, **options: Any) -> dict[str, Any]:
-    """See `EditLabels`; `options` are its own, with current or 0.2 names."""
-    return call(EditLabels, model=model, labels=labels, output=output, **options)
+    """See `EditLabels`; `options` are its own."""
+    return call(EditLabels, model=model, labels=labels, out=output, **options)

@@ -11,12 +11,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal
+from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 import pydantic
 
 from vidgen import durable
-from vidgen.deprecation import deprecated
 from vidgen.errors import ConfigError, printable
 from vidgen.evaluation.catalog import list_metrics, named_metrics
 from vidgen.evaluation.protocols import ProtocolName
@@ -79,7 +78,6 @@ class Evaluate(ClipTask):
         "vidgen evaluate street.mp4 --target real.mp4 --json"
         " --fail-if 'warp_ratio_target>3' --fail-if 'sharpness_ratio<0.65' > scores.json"
     )
-    former: ClassVar = {**ClipTask.former, "labels": "label_encoding", "weights": "pretrained"}
 
     clips: Annotated[Clips, Argument("[OUTPUT]...", several="all", decides=False)] = ()
     out: Annotated[Source | None, Option("FOLDER", "-o", several="all", decides=False)] = None
@@ -173,16 +171,6 @@ class Evaluate(ClipTask):
             yield "without a `segmenter`", ("segmenter_range", "segmenter_classes")
             if self.source is None:
                 yield "without label maps", ("label_encoding",)
-
-    @pydantic.model_validator(mode="before")
-    @classmethod
-    def _encoding_of_label_maps(cls, given: dict[str, Any]) -> dict[str, Any]:
-        """Support --labels of vidgen 0.1, which named an encoding."""
-        text = given.get("label_maps")
-        if text is None or not is_encoding(str(text)):
-            return given
-        deprecated(f"--labels {text}", f"--label-encoding {text}")
-        return {**given, "label_maps": None, "label_encoding": given.get("label_encoding") or text}
 
     def check(self) -> None:
         """Check the names of metrics, that there is a video, and that a batch has a folder for its scores."""
@@ -435,26 +423,11 @@ class Evaluate(ClipTask):
 
 
 def run(output: str, **options: Any) -> Report:
-    """Measure a video; `options` are those of `Evaluate`, with current or 0.2 names."""
+    """Measure a video; `options` are those of `Evaluate`."""
     from vidgen.jobs import driver
 
-    report: Report = driver.run(Evaluate.of(clips=[output], **options))
+    report: Report = driver.run(Evaluate(clips=[output], **options))
     return report
-
-
-def evaluate_each(inputs: Sequence[str], out: str, **options: Any) -> dict[str, Any]:
-    """Measure one or many videos separately, like `run`, with a JSON file of scores for each in the folder `out`."""
-    from vidgen.jobs import driver
-
-    result: dict[str, Any] = driver.run(Evaluate.of(inputs=inputs, out=out, **options))
-    return result
-
-
-def is_encoding(text: str) -> bool:
-    """Whether a text is an encoding instead of a path of label maps."""
-    from vidgen.media import labels
-
-    return text == "ids" or labels.is_named(text) or Path(text).suffix.lower() in (".json", ".csv")
 
 
 def _listed(text: str) -> list[int]:
@@ -470,7 +443,6 @@ class ClassScores(Task):
     """
 
     examples = "vidgen class-scores generated --real datasets/things/photos"
-    former: ClassVar = {"weights": "pretrained"}
 
     generated: Annotated[Path, Argument("GENERATED")]
     real: Annotated[Path, Option("FOLDER")]
@@ -493,5 +465,5 @@ def classes(generated: Path, *, real: Path, weights: Sequence[str] = ()) -> dict
     """Measure folders of generated images of classes; see `ClassScores`."""
     from vidgen.jobs import driver
 
-    result: dict[str, Any] = driver.run(ClassScores.of(generated=generated, real=real, pretrained=weights))
+    result: dict[str, Any] = driver.run(ClassScores(generated=generated, real=real, pretrained=weights))
     return result

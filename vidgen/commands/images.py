@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar
+from typing import TYPE_CHECKING, Annotated, Any
 
 from pydantic import Field
 
@@ -33,7 +33,6 @@ class Sample(Shaped, OneImage):
     """Generate new images in the style of a single image."""
 
     examples = "vidgen sample birds.png -o sheet.png --num-samples 6 --aspect 16:9 --score"
-    former: ClassVar = {**OneImage.former, "weights": "pretrained"}
 
     image: Annotated[Path, Argument("IMAGE")]
     out: Annotated[Path, Option("PATH", "-o")]
@@ -194,7 +193,7 @@ def score_samples(samples: Sequence[np.ndarray], original: np.ndarray, networks:
     return stated(scores)
 
 
-# Functions for these commands; further options have current or 0.2 names.
+# Functions for these commands.
 
 
 def animate(source: str, output: str, **options: Any) -> dict[str, Any]:
@@ -204,24 +203,19 @@ def animate(source: str, output: str, **options: Any) -> dict[str, Any]:
 
 def sample(image: Path, output: Path, **options: Any) -> dict[str, Any]:
     """See `Sample`."""
-    return call(Sample, image=image, output=output, **options)
+    return call(Sample, image=image, out=output, **options)
 
 
 def super_resolve(image: Path, output: Path, **options: Any) -> dict[str, Any]:
     """See `SuperResolve`."""
-    return call(SuperResolve, image=image, output=output, **options)
+    return call(SuperResolve, image=image, out=output, **options)
 
 
 def harmonize(naive: Path, image: Path, output: Path, **options: Any) -> dict[str, Any]:
     """See `Harmonize`."""
-    return call(Harmonize, naive=naive, image=image, output=output, **options)
+    return call(Harmonize, naive=naive, image=image, out=output, **options)
 
 
 def edit(image: Path, edited: Path, output: Path, **options: Any) -> dict[str, Any]:
     """See `EditImage`."""
-    return call(EditImage, image=image, edited=edited, output=output, **options)
-
-
-def paint(painting: Path, image: Path, output: Path, **options: Any) -> dict[str, Any]:
-    """See `Paint`."""
-    return call(Paint, painting=painting, image=image, output=output, **options)
+    return call(EditImage, image=image, edited=edited, out=output, **options)

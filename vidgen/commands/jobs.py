@@ -49,7 +49,6 @@ class Retry(Workers):
 
     examples = "vidgen jobs retry results"
     heading: ClassVar[str | None] = None
-    former: ClassVar = {"gpus": "gpus_per_worker"}
 
     folder: Annotated[Path, Argument("FOLDER")]
     engine: Annotated[Literal["local", "ray"] | None, Option()] = None  # type: ignore[assignment]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Annotated, Any, ClassVar
+from typing import Annotated, Any
 
 import numpy as np
 from pydantic import Field
@@ -76,14 +76,6 @@ class Label(Cut, ClipTask):
         "vidgen label drive.mp4 --street --instances objects.mkv\n"
         "vidgen label street.mp4 --apply labels.head.safetensors -o more/"
     )
-    former: ClassVar = {
-        **ClipTask.former,
-        "clip": "clips",
-        "head": "apply",
-        "labels": "label_encoding",
-        "counted": "count",
-        "frame_rate": "fps",
-    }
 
     clips: Annotated[Clips, Argument("[CLIP]", several="all", decides=False, is_one=True)] = ()
     painted: Annotated[tuple[Source, ...], Argument("[PAINTED]...")] = ()
@@ -277,8 +269,8 @@ class Label(Cut, ClipTask):
 
 
 def label_each(inputs: Sequence[str], out: str | None = None, **options: Any) -> dict[str, Any]:
-    """Label one or many clips, many with one head; `options` are those of `Label`, with current or 0.2 names."""
-    return call(Label, inputs=inputs, out=out, **options)
+    """Label one or many clips, many with one head; `options` are those of `Label`."""
+    return call(Label, clips=inputs, out=out, **options)
 
 
 def label(clip: str, painted: Sequence[str], out: str, **options: Any) -> dict[str, Any]:

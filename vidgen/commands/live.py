@@ -8,7 +8,7 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal
+from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 from pydantic import Field
 
@@ -46,7 +46,6 @@ class Live(Compute):
     examples = (
         "vidgen live runs/street --source labels.mkv --time-limit 5m\nvidgen live runs/street --source labels.mkv -o live.mp4"
     )
-    former: ClassVar = {"labels": "label_encoding", "kind": "to", "head": "apply"}
 
     model: Annotated[Path, Argument("MODEL")]
     source: Annotated[Source, Option("camera|FILE|-|page")]
@@ -215,7 +214,7 @@ class Live(Compute):
 
 
 def live(model: Path, source: str, **options: Any) -> dict[str, Any]:
-    """See `Live`; `options` are its own, with current or 0.2 names."""
+    """See `Live`; `options` are its own."""
     return call(Live, model=model, source=source, **options)
 
 

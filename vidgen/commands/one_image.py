@@ -6,7 +6,7 @@ import math
 import time
 from collections.abc import Iterable, Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal
+from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 import pydantic
 
@@ -80,8 +80,6 @@ class Shaped(Task):
 
 class OneImage(Task):
     """A model of a single image or clip."""
-
-    former: ClassVar = {"budget_seconds": "time_limit", "model": "run", "output": "out"}
 
     method: Literal["auto", "patch", "fast", "consingan", "singan"] = "patch"
     """patch: nearest patches, no training; fast: small SinGAN, minutes; consingan, singan: as published."""

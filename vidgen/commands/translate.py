@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cached_property
 from importlib.util import find_spec
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar
+from typing import TYPE_CHECKING, Annotated, Any
 
 import pydantic
 
@@ -81,19 +81,6 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
         "vidgen translate runs/street labels.mkv -o street.mp4 --side-by-side\n"
         "vidgen translate runs/street 'clips/*.mkv' -o results --skip-existing"
     )
-    former: ClassVar = {
-        **ClipTask.former,
-        "labels": "label_encoding",
-        "further": "input",
-        "steady": "smoothing",
-        "chosen": "style",
-        "frame_rate": "fps",
-        "compiled": "compile",
-        "weights": "checkpoint",
-        "samples": "num_samples",
-        "class_name": "class",
-        "inverted": "invert",
-    }
 
     model: Annotated[Path, Argument("MODEL", several="all")]
     clips: Annotated[Clips, Argument("[INPUT]...", several="all", decides=False)] = ()
@@ -367,7 +354,7 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
 
 
 def translate(model: Path, inputs: Sequence[str], out: str | None = None, **options: Any) -> dict[str, Any]:
-    """Translate one or many inputs; `options` are those of `Translate`, with current or 0.2 names.
+    """Translate one or many inputs; `options` are those of `Translate`.
 
     Returns:
         for one input, how it was made; for several, a summary, with an entry for each up to a limit.
@@ -375,7 +362,7 @@ def translate(model: Path, inputs: Sequence[str], out: str | None = None, **opti
     Raises:
         PartialFailure: some inputs failed; the others are done.
     """
-    return call(Translate, model=model, inputs=inputs, out=out, **options)
+    return call(Translate, model=model, clips=inputs, out=out, **options)
 
 
 class Translator:

@@ -17,6 +17,25 @@ from vidgen.tasks import ClipTask, command_of
 
 log = logging.getLogger(__name__)
 
+_NAMES_OF_BATCHES = {"inputs": "clips", "inputs_list": "inputs", "gpus": "gpus_per_worker"}
+_NAMES = {
+    "animate": {"budget_seconds": "time_limit", "model": "run", "output": "out", "frame_rate": "fps"},
+    "condition": {"clip": "clips", "kind": "to", "frame_rate": "fps"},
+    "evaluate": {"labels": "label_encoding", "weights": "pretrained"},
+    "label": {"clip": "clips", "head": "apply", "labels": "label_encoding", "counted": "count", "frame_rate": "fps"},
+    "translate": {
+        "labels": "label_encoding",
+        "further": "input",
+        "steady": "smoothing",
+        "chosen": "style",
+        "frame_rate": "fps",
+        "compiled": "compile",
+        "weights": "checkpoint",
+        "samples": "num_samples",
+        "class_name": "class",
+        "inverted": "invert",
+    },
+}
 _FORMER_DEFAULTS: dict[str, dict[str, Any]] = {"animate": {"method": "patch", "fps": 12.0}}
 """By command, the defaults of formats 1 and 2 that have changed since."""
 _OF_BATCHES = ("inputs", "out", "inputs_list", "shard", "engine", "workers", "address", "gpus", "skip_existing", "overwrite")
@@ -27,9 +46,15 @@ _TRANSLATE = (
 )
 
 
+def renamed_options(kind: type[ClipTask]) -> dict[str, str]:
+    """The current name of each option that ledgers of format 1, and the lists that they refer to, call otherwise."""
+    return _NAMES_OF_BATCHES | _NAMES.get(command_of(kind), {})
+
+
 def task_of(kind: type[ClipTask], arguments: Mapping[str, Any]) -> ClipTask:
     """The task that these arguments describe."""
-    return kind.of(**{name: value["path"] if isinstance(value, dict) else value for name, value in arguments.items()})
+    names = renamed_options(kind)
+    return kind(**{names.get(name, name): value["path"] if isinstance(value, dict) else value for name, value in arguments.items()})
 
 
 def continued(task: ClipTask, folder: Path) -> ClipTask:
@@ -91,7 +116,7 @@ def _name(task: ClipTask, digest: str, clip: Clip) -> str:
 def _decisive(task: ClipTask, arguments: Mapping[str, Any]) -> dict[str, Any] | None:
     """The values that the job's name is a hash of; None if the task has decisive options that did not exist then."""
     fields = {name.removesuffix("_"): name for name in type(task).options()}
-    known = {old: task.former.get(old, old) for old in arguments}
+    known = {old: renamed_options(type(task)).get(old, old) for old in arguments}
     decisive = task.decisive()
     if not set(decisive) <= set(known.values()):
         return None
@@ -114,7 +139,7 @@ def _as_told(value: Any, path: Any = None) -> Any:
 
 
 def _by_former_names(task: ClipTask, options: Mapping[str, Any]) -> dict[str, Any]:
-    former = {new: old for old, new in task.former.items()}
+    former = {new: old for old, new in renamed_options(type(task)).items()}
     return {"arguments": {former.get(name, name): value for name, value in options.items()}} if options else {}
 
 
@@ -131,7 +156,7 @@ def _special_to_translation(task: ClipTask, options: Mapping[str, Any]) -> dict[
     special: dict[str, Any] = {"inputs": inputs} if inputs else {}
     if "num_samples" in options:
         special["sample"] = options["seed"] - shared["seed"]
-    former = {new: old for old, new in task.former.items()}
+    former = {new: old for old, new in renamed_options(type(task)).items()}
     told = ("instances", "first_frame", "input", "style", "num_samples", *(("seed",) if "sample" in special else ()))
     changed = {former.get(name, name): value for name, value in options.items() if name not in told}
     return special | ({"options": changed} if changed else {})

@@ -218,7 +218,8 @@ def _listed(task: ClipTask, listed: Path) -> Iterator[Source]:
     names = {name.removesuffix("_"): name for name in type(task).options()}
     belongings = [word for word, name in names.items() if task.several(name) == "each" and word != "input"]
     changes = {word: name for word, name in names.items() if task.several(name) == "same"}
-    changes |= {old: names[new] for old, new in task.former.items() if new in changes and old not in changes}
+    renamed = earlier_ledgers.renamed_options(type(task))
+    changes |= {old: names[new] for old, new in renamed.items() if new in changes and old not in changes}
     for line in read_list(listed, inputs=belongings, options=changes):
         options: dict[str, Any] = {}
         for word, value in line.options.items():

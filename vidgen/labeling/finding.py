@@ -42,11 +42,6 @@ class Finds:
     overlooked: dict[str, list[int]] = field(default_factory=dict)
     boxes: list[str] = field(default_factory=list)
 
-    @property
-    def sightings(self) -> list[FrameDetection]:
-        """The name of `detections` in 0.2."""
-        return self.detections
-
 
 def open_search(source: FrameSource, planned: Sequence[Query] = ()) -> Search:
     """A search with the published detector.

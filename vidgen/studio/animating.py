@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import functools
 import re
-import tempfile
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -21,7 +20,6 @@ from vidgen import progress
 from vidgen.errors import ConfigError, InputError
 from vidgen.imaging.weather import FALLING, Weather
 from vidgen.media import images
-from vidgen.media.frames import open_sink
 from vidgen.single_image.cinemagraph.contents import PhotoContents
 from vidgen.single_image.cinemagraph.framing import Framing, frame_around, largest_crop
 from vidgen.single_image.cinemagraph.motion import PhotoMotion
@@ -123,21 +121,6 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
             framing = plan.framing(motion)
             framing = Framing(framing.window, loop_gifs.scaled(framing.size, side / max(plan.photo.small.size)))
             return Response(loop_gifs.encode_gif(map(framing.of, plan.frames(plan.renderer(motion)))), media_type="image/gif")
-
-    @app.post("/api/projects/{name}/loop/preview")
-    def preview(name: str) -> Response:
-        """The loop as a small video; empty if nothing moves. The header X-Motion describes it."""
-        rate = Fraction(FRAME_RATE, _PREVIEW_STEP)
-        with studio.waiting(), tempfile.TemporaryDirectory() as folder:
-            plan = planned(name)
-            try:
-                motion = plan.motion()
-            except NothingFoundError:
-                return Response(headers={"X-Motion": "nothing moves yet; brush over what should"})
-            with open_sink(path := Path(folder, "loop.mp4"), time_base=1 / rate, frame_rate=rate) as sink:
-                for index, frame in enumerate(plan.frames(plan.renderer(motion), _PREVIEW_STEP)):
-                    sink.write(frame, index, 1)
-            return Response(path.read_bytes(), media_type="video/mp4", headers={"X-Motion": motion.description})
 
     @app.post("/api/projects/{name}/loop")
     def save(name: str) -> dict[str, Any]:

@@ -10,7 +10,6 @@ from pathlib import Path
 from typing import Any
 
 from fastapi import FastAPI, Request
-from fastapi.concurrency import run_in_threadpool
 from fastapi.exceptions import RequestValidationError
 from fastapi.responses import FileResponse, JSONResponse
 from fastapi.staticfiles import StaticFiles
@@ -36,9 +35,8 @@ from vidgen.studio import (
 )
 from vidgen.studio.edits import Arrows, Edits
 from vidgen.studio.loops import Loop
-from vidgen.studio.projects import MAX_CLASSES, PaintClass, canvas_size, check_clip_name, describe_failure, version_of
+from vidgen.studio.projects import MAX_CLASSES, PaintClass, canvas_size, describe_failure, version_of
 from vidgen.studio.state import INCLUDED, Studio
-from vidgen.studio.uploads import received
 from vidgen.tasks import Task, command_of
 
 
@@ -134,14 +132,6 @@ def _add_projects(app: FastAPI, studio: Studio) -> None:
             except InputError as error:
                 found.append({"id": project.id, "name": project.id, "error": str(error)})
         return found
-
-    @app.post("/api/projects")
-    async def create_project(request: Request, name: str) -> dict[str, str]:
-        """A project from an uploaded clip, or an exported project, whose file name is `name`."""
-        check_clip_name(name)
-        async with received(request) as uploaded:
-            project = await run_in_threadpool(studio.projects.add, uploaded, name)
-        return {"id": project.id}
 
     @app.get("/api/projects/{name}")
     def describe_project(name: str) -> dict[str, Any]:

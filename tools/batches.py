@@ -1,1 +1,0 @@
-stress/batches.py

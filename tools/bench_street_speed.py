@@ -1,1 +1,0 @@
-benchmarks/bench_street_speed.py

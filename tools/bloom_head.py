@@ -1,1 +1,0 @@
-building/bloom_head.py

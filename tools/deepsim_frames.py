@@ -1,1 +1,0 @@
-benchmarks/deepsim_frames.py

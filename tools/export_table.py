@@ -1,1 +1,0 @@
-stress/export_table.py

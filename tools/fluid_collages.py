@@ -1,1 +1,0 @@
-building/fluid_collages.py

@@ -1,1 +1,0 @@
-building/fusion_pairs.py

@@ -1,1 +1,0 @@
-building/label_roads.py

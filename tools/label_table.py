@@ -1,1 +1,0 @@
-benchmarks/label_table.py

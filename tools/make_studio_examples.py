@@ -1,1 +1,0 @@
-building/make_studio_examples.py

@@ -1,1 +1,0 @@
-benchmarks/motion_table.py

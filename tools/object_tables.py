@@ -1,1 +1,0 @@
-benchmarks/object_tables.py

@@ -1,1 +1,0 @@
-building/pack_street.py

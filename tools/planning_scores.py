@@ -1,1 +1,0 @@
-benchmarks/planning_scores.py

@@ -1,1 +1,0 @@
-benchmarks/ratings.py

@@ -1,1 +1,0 @@
-building/record_studio.py

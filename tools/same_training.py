@@ -1,1 +1,0 @@
-stress/same_training.py

@@ -1,1 +1,0 @@
-benchmarks/single_sheets.py

@@ -1,1 +1,0 @@
-building/street_head.py

@@ -1,1 +1,0 @@
-building/street_lessons.py

@@ -1,1 +1,0 @@
-building/street_renders.py

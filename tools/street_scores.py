@@ -1,1 +1,0 @@
-benchmarks/street_scores.py

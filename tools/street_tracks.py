@@ -1,1 +1,0 @@
-benchmarks/street_tracks.py

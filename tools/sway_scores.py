@@ -1,1 +1,0 @@
-benchmarks/sway_scores.py

@@ -1,5 +1,5 @@
 """Packaging entry point; all metadata lives in pyproject.toml. The configurations, a folder of the repository, become part of
-the package, where `vidgen.config.shipped` finds them."""
+the package, where `vidgen.system.config.shipped` finds them."""
 
 import shutil
 from pathlib import Path

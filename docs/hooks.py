@@ -13,9 +13,9 @@ import click
 REPOSITORY = Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(REPOSITORY))
 
-from vidgen import cli  # noqa: E402
-from vidgen.cli.options import Command  # noqa: E402
-from vidgen.commands import catalog  # noqa: E402
+from vidgen.app import cli  # noqa: E402
+from vidgen.app.cli.options import Command  # noqa: E402
+from vidgen.app.commands import catalog  # noqa: E402
 
 
 def on_page_markdown(markdown: str, page: Any, config: Any, files: Any) -> str:

@@ -31,11 +31,11 @@ import torch
 
 from tests.lite0 import LITE0_FILE
 from tests.real_data import data_root as data_root
-from vidgen import cli
-from vidgen.data.legacy.town.world import World
+from vidgen.app import cli
+from vidgen.data.street.world import World
+from vidgen.models.weights import hub, lite0
 from vidgen.system import cpus
 from vidgen.training import deadline
-from vidgen.weights import hub, lite0
 
 REPOSITORY = Path(__file__).resolve().parents[1]
 LONGEST = (
@@ -123,14 +123,14 @@ def _no_machine_is_too_slow() -> None:
 def _streets_are_built_once() -> Iterator[None]:
     """Building a procedural street takes as long as drawing twenty small frames of it. See also `fresh_streets`."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("vidgen.data.legacy.town.World", functools.lru_cache(maxsize=32)(World))
+        patch.setattr("vidgen.data.street.World", functools.lru_cache(maxsize=32)(World))
         yield
 
 
 @pytest.fixture
 def fresh_streets(monkeypatch: pytest.MonkeyPatch) -> None:
     """Build each street anew, as outside the tests."""
-    monkeypatch.setattr("vidgen.data.legacy.town.World", World)
+    monkeypatch.setattr("vidgen.data.street.World", World)
 
 
 @pytest.fixture(autouse=True)
@@ -243,5 +243,5 @@ def _interrupts_are_heard() -> None:
 @pytest.fixture
 def checked_kernels(monkeypatch):
     """Use kernels for small tensors too, and check every index."""
-    monkeypatch.setattr("vidgen.kernels.compiler.LEAST_VALUES", 0)
-    monkeypatch.setattr("vidgen.kernels.machine_code.CHECKS_BOUNDS", True)
+    monkeypatch.setattr("vidgen.models.kernels.compiler.LEAST_VALUES", 0)
+    monkeypatch.setattr("vidgen.models.kernels.machine_code.CHECKS_BOUNDS", True)

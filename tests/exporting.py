@@ -7,13 +7,13 @@ from typing import Any
 
 import torch
 
-from vidgen import translators
-from vidgen.data.settings import ConditionSettings
 from vidgen.media import labels
+from vidgen.models import translators
+from vidgen.models.conditions.settings import ConditionSettings
+from vidgen.models.weights.files import pack
+from vidgen.models.weights.model_file import ModelCard
 from vidgen.training.recipes import OF_LABELS
 from vidgen.training.settings import load_run_config
-from vidgen.weights.files import pack
-from vidgen.weights.model_file import ModelCard
 
 NUM_LABELS = 4
 LABELS = {"labels": {"num_classes": NUM_LABELS}}

@@ -9,11 +9,11 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from vidgen import durable
+from vidgen.app.jobs import batch
+from vidgen.app.jobs.clips import Clip
+from vidgen.app.jobs.engines import Work
 from vidgen.errors import InputError
-from vidgen.jobs import batch
-from vidgen.jobs.clips import Clip
-from vidgen.jobs.engines import Work
+from vidgen.system import durable
 
 CONTENTS = {"a/x": b"first", "a/y": b"wrong", "b/x": b"second", "b/y": b"bug", "c": b"third"}
 

@@ -14,11 +14,11 @@ import numpy as np
 import torch
 from torch import Tensor, nn
 
-from vidgen.networks.features import Vgg19Features
-from vidgen.runtime import Runtime
+from vidgen.models.networks.features import Vgg19Features
+from vidgen.models.runtime import Runtime
+from vidgen.models.translators import available
+from vidgen.models.translators.base import Translator
 from vidgen.training.loop import LoopSettings, Trainer
-from vidgen.translators import available
-from vidgen.translators.base import Translator
 from vidgen.types import Batch, Condition, Stage, Step
 
 # -- numbers from names ----------------------------------------------------------------------------------------------------

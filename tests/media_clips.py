@@ -13,7 +13,7 @@ import av
 import numpy as np
 from av.video.reformatter import ColorRange, Colorspace
 
-from vidgen import durable
+from vidgen.system import durable
 
 MATRIX_TAGS = {"601": Colorspace.ITU601, "709": Colorspace.ITU709}
 RANGE_TAGS = {"limited": ColorRange.MPEG, "full": ColorRange.JPEG}

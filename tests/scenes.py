@@ -3,8 +3,8 @@
 import cv2
 import numpy as np
 
-from vidgen.scene.edits import Maps
-from vidgen.scene.store import Scene
+from vidgen.models.scene.edits import Maps
+from vidgen.models.scene.store import Scene
 
 SIZE = (72, 128)
 

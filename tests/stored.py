@@ -24,9 +24,9 @@ from safetensors import safe_open
 from safetensors.torch import save_file
 
 from tests.study_people import answers_to, confused, study_in
-from vidgen import cli
+from vidgen.app import cli
+from vidgen.models.weights import model_file
 from vidgen.types import Condition
-from vidgen.weights import model_file
 
 LABELED = "data: {root: data, condition: {labels: {num_classes: 4}}}"
 OF_VIDEO = (

@@ -9,10 +9,10 @@ import numpy as np
 
 from vidgen.data.street import Street
 from vidgen.media import labels
+from vidgen.media.geometry.egomotion import EgoMotion
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.library import Library
 from vidgen.streets.library.library_file import Cutout, Photo, pack
-from vidgen.streets.planning.egomotion import EgoMotion
 
 CLASSES = labels.named("street").names
 SIZE = (96, 160)

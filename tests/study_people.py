@@ -11,7 +11,7 @@ from typing import Any
 import numpy as np
 import skimage.data
 
-from vidgen.commands.study import build
+from vidgen.app.commands.study import build
 from vidgen.media.images import write_png
 
 Chooses = Callable[[list[dict[str, Any]]], int]

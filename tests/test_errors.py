@@ -11,8 +11,8 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from vidgen import cli
-from vidgen.commands import answers
+from vidgen.app import cli
+from vidgen.app.commands import answers
 from vidgen.errors import ConfigError, InputError, printable, printable_lines
 from vidgen.media.images import write_png
 

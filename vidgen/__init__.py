@@ -21,7 +21,7 @@ if _clash := shadowing.describe_hidden_flow():
 __version__ = "0.4.0.dev0"
 
 _HOMES = {
-    "Animation": "vidgen.single_image.results",
+    "Animation": "vidgen.animation.results",
     "Frame": "vidgen.media.frames",
     "Inputs": "vidgen.inference.model",
     "LabelTable": "vidgen.media.labels",
@@ -31,26 +31,26 @@ _HOMES = {
     "Recipe": "vidgen.training.recipes",
     "Report": "vidgen.evaluation.report",
     "Session": "vidgen.inference.session",
-    "Shape": "vidgen.single_image.options",
-    "SingleImageOptions": "vidgen.single_image.options",
-    "Steering": "vidgen.single_image.cinemagraph.steering",
-    "StreetModel": "vidgen.inference.street.model",
+    "Shape": "vidgen.animation.options",
+    "SingleImageOptions": "vidgen.animation.options",
+    "Steering": "vidgen.animation.cinemagraph.steering",
+    "StreetModel": "vidgen.streets.translation.model",
     "StyleAssignment": "vidgen.inference.styles",
     "Translation": "vidgen.inference.model",
-    "Walk": "vidgen.single_image.options",
-    "animate": "vidgen.single_image.library",
+    "Walk": "vidgen.animation.options",
+    "animate": "vidgen.animation.library",
     "choose": "vidgen.training.recipes",
-    "edit": "vidgen.commands.edit_clip",
-    "edit_image": "vidgen.single_image.library",
+    "edit": "vidgen.app.commands.edit_clip",
+    "edit_image": "vidgen.animation.library",
     "evaluate": "vidgen.evaluation",
-    "harmonize": "vidgen.single_image.library",
+    "harmonize": "vidgen.animation.library",
     "label": "vidgen.labeling.clips",
     "load": "vidgen.inference.model",
-    "open_drive": "vidgen.drives",
-    "paint": "vidgen.single_image.library",
-    "sample": "vidgen.single_image.library",
-    "street_like": "vidgen.looks",
-    "super_resolve": "vidgen.single_image.library",
+    "open_drive": "vidgen.streets.own_drives",
+    "paint": "vidgen.animation.library",
+    "sample": "vidgen.animation.library",
+    "street_like": "vidgen.streets.looks",
+    "super_resolve": "vidgen.animation.library",
     "train": "vidgen.training.train",
 }
 
@@ -90,22 +90,22 @@ __all__ = [
 ]
 
 if TYPE_CHECKING:
-    from vidgen.commands.edit_clip import edit
-    from vidgen.drives import open_drive
+    from vidgen.animation.cinemagraph.steering import Steering
+    from vidgen.animation.library import animate, edit_image, harmonize, paint, sample, super_resolve
+    from vidgen.animation.options import Shape, SingleImageOptions, Walk
+    from vidgen.animation.results import Animation
+    from vidgen.app.commands.edit_clip import edit
     from vidgen.evaluation import evaluate
     from vidgen.evaluation.report import Report
     from vidgen.inference.model import Inputs, Model, Options, Translation, load
     from vidgen.inference.session import Session
-    from vidgen.inference.street.model import StreetModel
     from vidgen.inference.styles import StyleAssignment
     from vidgen.labeling.clips import Labeling, label
-    from vidgen.looks import street_like
     from vidgen.media.frames import Frame
     from vidgen.media.labels import LabelTable
-    from vidgen.single_image.cinemagraph.steering import Steering
-    from vidgen.single_image.library import animate, edit_image, harmonize, paint, sample, super_resolve
-    from vidgen.single_image.options import Shape, SingleImageOptions, Walk
-    from vidgen.single_image.results import Animation
+    from vidgen.streets.looks import street_like
+    from vidgen.streets.own_drives import open_drive
+    from vidgen.streets.translation.model import StreetModel
     from vidgen.training.recipes import Recipe, choose
     from vidgen.training.train import train
 

@@ -2,7 +2,7 @@
 
 import sys
 
-from vidgen.cli import main
+from vidgen.app.cli import main
 
 if __name__ == "__main__":
     sys.exit(main())

@@ -21,5 +21,5 @@ jobs:
       - run: python -m pytest -n 2 --dist loadfile
         if: runner.os != 'Windows'
       # Many other tests fork, or send POSIX signals.
-      - run: python -m pytest tests/system/test_platforms.py tests/kernels tests/compatibility/test_stored_files.py tests/translators/test_vid2vid_parity.py
+      - run: python -m pytest tests/system/test_platforms.py tests/models/kernels tests/compatibility/test_stored_files.py tests/models/translators/test_vid2vid_parity.py
         if: runner.os == 'Windows'

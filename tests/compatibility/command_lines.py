@@ -24,7 +24,7 @@ from typing import Any
 import av
 import click
 
-from vidgen import cli
+from vidgen.app import cli
 
 RECORD = Path(__file__).resolve().parents[1] / "fixtures" / "documented" / "command_lines.jsonl"
 _TOO_SLOW = re.compile(r"vidgen (demo|studio|live|bench|export|keyframes|flow table|flow train)|--(time-limit|budget|devices|open)")

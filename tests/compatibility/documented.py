@@ -19,7 +19,8 @@ from typing import Any
 import click
 
 import vidgen
-from vidgen import cli, errors
+from vidgen import errors
+from vidgen.app import cli
 from vidgen.media import labels
 
 REPOSITORY = Path(__file__).resolve().parents[2]

@@ -16,17 +16,17 @@ import numpy as np
 import torch
 
 import vidgen
+from tests.app.studio.test_edits import Client, finish
+from tests.app.studio.test_jobs import EXAMPLES, bundle, dropped
+from tests.app.studio.test_server import serving
 from tests.media_clips import write_clip
 from tests.stored import run
 from tests.street_scenes import drive
-from tests.studio.test_edits import Client, finish
-from tests.studio.test_jobs import EXAMPLES, bundle, dropped
-from tests.studio.test_server import serving
-from vidgen.imaging.conditions import resize_image
 from vidgen.media import images, labels
 from vidgen.media.frames import open_source
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.models.weights import model_file
 from vidgen.types import Condition
-from vidgen.weights import model_file
 
 STREET_MODELS = {"canvas": "canvas/run", "look": "look/mine"}
 _TINY_CANVAS_RUN = (

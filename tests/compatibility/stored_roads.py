@@ -16,11 +16,11 @@ import numpy as np
 from safetensors import safe_open
 from safetensors.numpy import save_file
 
+from tests.app.studio.test_edits import Client, finish, until
+from tests.app.studio.test_jobs import dropped
+from tests.app.studio.test_server import ask, serving
 from tests.stored import run
-from tests.studio.test_edits import Client, finish, until
-from tests.studio.test_jobs import dropped
-from tests.studio.test_server import ask, serving
-from vidgen.commands.drive import GenerateDrive
+from vidgen.app.commands.drive import GenerateDrive
 from vidgen.data.drives import Drive
 from vidgen.media import images
 

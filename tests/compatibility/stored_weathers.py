@@ -12,11 +12,11 @@ from pathlib import Path
 
 import numpy as np
 
+from tests.app.studio.test_edits import Client, finish
+from tests.app.studio.test_jobs import dropped
+from tests.app.studio.test_server import serving
 from tests.stored import run
 from tests.street_scenes import maps
-from tests.studio.test_edits import Client, finish
-from tests.studio.test_jobs import dropped
-from tests.studio.test_server import serving
 from vidgen.media import images
 
 STORED = Path(__file__).parents[1] / "fixtures" / "stored"

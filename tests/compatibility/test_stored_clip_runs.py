@@ -6,11 +6,11 @@ import numpy as np
 import pytest
 
 import vidgen
-from vidgen.imaging.pixels import to_pixels
+from vidgen.animation.video_texture import training
+from vidgen.animation.video_texture.model import VideoTexture
 from vidgen.media.images import read_image
-from vidgen.networks.clip_pyramid import VideoNoise
-from vidgen.single_image.video_texture import training
-from vidgen.single_image.video_texture.model import VideoTexture
+from vidgen.media.imaging.pixels import to_pixels
+from vidgen.models.networks.clip_pyramid import VideoNoise
 
 FOLDER = Path(__file__).parents[1] / "fixtures" / "stored" / "clips"
 

@@ -10,8 +10,8 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from tests.app.studio.test_edits import frames_of
 from tests.stored import run
-from tests.studio.test_edits import frames_of
 
 pytestmark = pytest.mark.long
 STORED = Path(__file__).parents[1] / "fixtures" / "stored" / "drive"

@@ -15,12 +15,12 @@ from safetensors.numpy import load_file
 import vidgen
 from tests import stored
 from tests.scenes import error
-from vidgen import config
-from vidgen.jobs import ledger
+from vidgen.app.jobs import ledger
 from vidgen.labeling import head
 from vidgen.media import labels
 from vidgen.media.images import read_image
-from vidgen.scene.footage import Footage
+from vidgen.models.scene.footage import Footage
+from vidgen.system import config
 from vidgen.training import settings as run_settings
 
 FOLDER = Path(__file__).parents[1] / "fixtures" / "stored"

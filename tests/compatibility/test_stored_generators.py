@@ -16,11 +16,11 @@ from tests.stored import run
 from vidgen.evaluation.report import Report
 from vidgen.media.images import read_image
 from vidgen.media.label_names import lineage
-from vidgen.networks.optional import optional_weights
+from vidgen.models.networks.optional import optional_weights
+from vidgen.models.translators.settings import DataFacts
+from vidgen.models.vid2vid.generators.street_hd.catalog import RIDER, Group, Surface
+from vidgen.models.vid2vid.settings.street_hd import StreetHdSettings
 from vidgen.training.settings import load_run_config
-from vidgen.translators.settings import DataFacts
-from vidgen.vid2vid.generators.street_hd.catalog import RIDER, Group, Surface
-from vidgen.vid2vid.settings.street_hd import StreetHdSettings
 
 ARCHIVE = Path(__file__).parents[1] / "fixtures" / "stored" / "generators.tar.xz"
 pytestmark = pytest.mark.long

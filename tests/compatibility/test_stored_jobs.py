@@ -9,11 +9,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from tests.app.studio.test_edits import Client, frames_of
+from tests.app.studio.test_jobs import frame_of
+from tests.app.studio.test_server import serving
 from tests.compatibility.stored_jobs import STREET_MODELS, generator_changes, stills_of
 from tests.stored import run
-from tests.studio.test_edits import Client, frames_of
-from tests.studio.test_jobs import frame_of
-from tests.studio.test_server import serving
 from vidgen.evaluation.report import read_reports
 
 STORED = Path(__file__).parents[1] / "fixtures" / "stored" / "0.2-jobs"

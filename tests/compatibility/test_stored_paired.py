@@ -15,8 +15,8 @@ import torch
 import vidgen
 from tests.paired_scenes import gray, panning, write_pairs
 from vidgen.media.images import read_image, write_png
-from vidgen.weights.files import pack
-from vidgen.weights.model_file import for_use, read_card
+from vidgen.models.weights.files import pack
+from vidgen.models.weights.model_file import for_use, read_card
 
 STORED = Path(__file__).parents[1] / "fixtures" / "stored"
 SETS = {

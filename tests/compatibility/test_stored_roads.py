@@ -9,11 +9,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from tests.app.studio.test_edits import Client, frames_of
+from tests.app.studio.test_jobs import frame_of
+from tests.app.studio.test_server import serving
 from tests.compatibility.stored_roads import DRAW, LOOP, PAIRS, PHOTOS, ROADS, SCORES, STREET, views_of
 from tests.stored import run
-from tests.studio.test_edits import Client, frames_of
-from tests.studio.test_jobs import frame_of
-from tests.studio.test_server import serving
 from vidgen.data.drives.scene_file import scene_beside
 from vidgen.evaluation.report import Report
 from vidgen.media.frames import open_source

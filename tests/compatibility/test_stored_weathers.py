@@ -11,11 +11,11 @@ import cv2
 import numpy as np
 import pytest
 
+from tests.app.studio.test_edits import Client, frames_of
+from tests.app.studio.test_jobs import frame_of
+from tests.app.studio.test_server import serving
 from tests.compatibility.stored_weathers import BATCH, STORED, borrow_inputs
 from tests.stored import run
-from tests.studio.test_edits import Client, frames_of
-from tests.studio.test_jobs import frame_of
-from tests.studio.test_server import serving
 from vidgen.evaluation.report import read_reports
 
 

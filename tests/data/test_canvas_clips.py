@@ -8,15 +8,15 @@ import pytest
 
 from flow.warp import warp
 from tests.street_scenes import SIZE
-from vidgen import config
-from vidgen.data.canvas_clips import CanvasClips, add_weather
-from vidgen.data.canvas_shots import ShotPainter, choose_shots, softness_of
-from vidgen.data.patch_matching import nearest_patch
-from vidgen.data.sequences import Sequence, find_sequences, find_table
-from vidgen.data.settings import DataSettings
+from vidgen.data.canvases.clips import CanvasClips, add_weather
+from vidgen.data.canvases.patch_matching import nearest_patch
+from vidgen.data.canvases.shots import ShotPainter, choose_shots, softness_of
 from vidgen.data.street import Street, write_clip
 from vidgen.errors import ConfigError
-from vidgen.streets.roles import Role
+from vidgen.media.label_roles import Role
+from vidgen.system import config
+from vidgen.training.data.sequences import Sequence, find_sequences, find_table
+from vidgen.training.data.settings import DataSettings
 from vidgen.types import Stage
 
 

@@ -7,10 +7,10 @@ import pytest
 import vidgen
 from vidgen.data.drives import TABLE, Drive
 from vidgen.data.drives.planner import DrivePlanner, paint
+from vidgen.media.geometry.coordinates import grid
+from vidgen.media.geometry.pinhole import rotation_by
+from vidgen.media.label_roles import is_kind_of
 from vidgen.streets.canvas import Canvas
-from vidgen.streets.coordinates import grid
-from vidgen.streets.planning.pinhole import rotation_by
-from vidgen.streets.roles import is_kind_of
 
 SIZE = (96, 192)
 DRIVES = [

@@ -10,13 +10,13 @@ import cv2
 import numpy as np
 import pytest
 
-from vidgen.commands.drive import GenerateDrive
+from vidgen.app.commands.drive import GenerateDrive
+from vidgen.app.studio.forms import form_of
 from vidgen.data.drives import TABLE, Drive, RoadUser, models
 from vidgen.data.drives.road_users import DENSITIES, RoadUsers
 from vidgen.data.drives.roads import BLOCK_M, LANE_M, LAYOUTS, Route
 from vidgen.data.drives.timetable import Timetable
 from vidgen.data.drives.trips import PERIOD_S, RING_M, Cruise, Overtaking, Turning
-from vidgen.studio.forms import form_of
 
 SCHEDULED = [road for road, layout in LAYOUTS.items() if not layout.has_platoons]
 RELEASED_MAPS = Path(__file__).parents[1] / "fixtures" / "drive_maps.npz"

@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 import pytest
 
-from vidgen.cli import main
+from vidgen.app.cli import main
 from vidgen.data.drives import TABLE, Drive
 from vidgen.data.drives.road_users import DENSITIES, RoadUsers
 from vidgen.data.drives.roads import LAYOUTS, Route

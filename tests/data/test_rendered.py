@@ -9,19 +9,19 @@ import pytest
 
 import vidgen
 from flow.files import read_flow
-from vidgen import cli
-from vidgen.commands import data
-from vidgen.commands.drive import drive
-from vidgen.commands.flow import train as train_flow
-from vidgen.data.rendered import files
+from vidgen.app import cli
+from vidgen.app.commands import data
+from vidgen.app.commands.drive import drive
+from vidgen.app.commands.flow import train as train_flow
 from vidgen.data.rendered.pairs import Hood, Pair
 from vidgen.data.rendered.shots import GeneratedShot
 from vidgen.data.street import Street
 from vidgen.data.street_pairs import rendered_pairs
 from vidgen.errors import InputError, OutputError
-from vidgen.imaging.motion import warp
 from vidgen.media import images
+from vidgen.media.imaging.motion import warp
 from vidgen.media.labels import named
+from vidgen.training.data import rendered_drives as files
 
 BUILDING = 1
 OPTIONS = {"pairs": 2, "size": "128x64", "seconds": 0.4, "fps": 10, "road": "town", "speed": 8}

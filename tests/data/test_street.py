@@ -10,9 +10,9 @@ import pytest
 import torch
 
 from flow.warp import warp
-from vidgen.data.legacy.town import CLASSES, Street, StreetFrame, rendering, write_clip
-from vidgen.data.legacy.town.polygons import Builder, Sun, join, upright
-from vidgen.data.legacy.town.world import Camera, Scene, World
+from vidgen.data.street import CLASSES, Street, StreetFrame, rendering, write_clip
+from vidgen.data.street.polygons import Builder, Sun, join, upright
+from vidgen.data.street.world import Camera, Scene, World
 from vidgen.media import images
 
 NAMES = [name for name, _ in CLASSES]

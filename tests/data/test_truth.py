@@ -10,7 +10,7 @@ import pytest
 import torch
 
 import vidgen
-from vidgen.commands.drive import drive
+from vidgen.app.commands.drive import drive
 from vidgen.data.drives import TABLE, Drive
 from vidgen.data.rendered.truth import examples, files
 from vidgen.data.rendered.truth.glimpses import SIZE, Glimpse, glimpses_of
@@ -18,9 +18,9 @@ from vidgen.data.rendered.truth.mistakes import Mistakes
 from vidgen.data.rendered.truth.portraits import PLACE_STEPS, Portrait
 from vidgen.data.rendered.truth.source import TruthSource
 from vidgen.errors import InputError
-from vidgen.vid2vid.generators.street_hd import catalog, grids
-from vidgen.vid2vid.generators.street_hd.camera import Camera
-from vidgen.weights.model_file import read_card
+from vidgen.models.vid2vid.generators.street_hd import catalog, grids
+from vidgen.models.vid2vid.generators.street_hd.camera import Camera
+from vidgen.models.weights.model_file import read_card
 
 pytestmark = pytest.mark.long
 OPTIONS = {"pairs": 2, "size": "128x64", "seconds": 0.3, "fps": 10, "road": "town"}

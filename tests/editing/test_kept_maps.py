@@ -11,11 +11,11 @@ import pytest
 import vidgen
 from tests.labeling.test_objects import disks
 from tests.labeling.test_words import _in_a_folder, boxes, detector, film  # noqa: F401
-from vidgen import cli
-from vidgen.data.survey.clips import _has_labels
+from vidgen.app import cli
 from vidgen.editing.kept_maps import KeptMaps
 from vidgen.errors import InputError
 from vidgen.media.frames import open_source
+from vidgen.training.survey.clips import _has_labels
 
 pytestmark = pytest.mark.usefixtures("detector")
 REPORT = Path("clip.labels.mkv.json")

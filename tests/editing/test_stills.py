@@ -11,8 +11,8 @@ from vidgen.editing.options import EditOptions
 from vidgen.editing.parsing import parse_edit
 from vidgen.editing.stills import Still
 from vidgen.errors import InputError
-from vidgen.imaging.areas import FIRST_OBJECT
 from vidgen.media import images
+from vidgen.media.imaging.areas import FIRST_OBJECT
 from vidgen.media.labels import plain
 
 ROAD, SKY, CAR = 7, 23, 26

@@ -10,10 +10,10 @@ import numpy as np
 import pytest
 import torch
 
-from vidgen.commands import evaluate
+from vidgen.app.commands import evaluate
 from vidgen.errors import ConfigError, InputError
+from vidgen.evaluation.metrics.classes import Classifier, cross_validated_accuracy, inception_score, mean_difference
 from vidgen.media.images import write_png
-from vidgen.metrics.classes import Classifier, cross_validated_accuracy, inception_score, mean_difference
 
 
 def _image(name: str, place: int) -> np.ndarray:

@@ -17,11 +17,11 @@ import skimage.data
 
 from tests.evaluation.test_measure import save, save_video
 from tools.benchmarks import corrupt
-from vidgen.cli import main
-from vidgen.commands.evaluate import Evaluate
+from vidgen.app.cli import main
+from vidgen.app.commands.evaluate import Evaluate
+from vidgen.app.pages.findings import with_heat
 from vidgen.evaluation import Report, answer, evaluate, inspection, read_reports, shots
 from vidgen.media.frames import open_source
-from vidgen.pages.findings import with_heat
 
 PHOTO = skimage.data.chelsea()
 

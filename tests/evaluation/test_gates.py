@@ -12,7 +12,7 @@ from tests.evaluation import test_findings
 from tests.evaluation.test_measure import pan, save
 from vidgen.errors import InputError, PartialFailure, VidgenError
 from vidgen.evaluation import evaluate, rank_videos, read_reports
-from vidgen.weights import hub, lite0
+from vidgen.models.weights import hub, lite0
 
 
 def exit_code(frames: Any, *conditions: str, **options: Any) -> int:

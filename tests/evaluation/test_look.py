@@ -13,7 +13,7 @@ from tests.evaluation.test_protocols import pair
 from vidgen.errors import ConfigError
 from vidgen.evaluation import evaluate
 from vidgen.evaluation.look import MAX_SAMPLED_FRAMES, LookSample, look_distance, look_tokens
-from vidgen.weights import hub
+from vidgen.models.weights import hub
 
 
 def test_a_shift_by_the_real_deviation_costs_one_in_each_channel() -> None:

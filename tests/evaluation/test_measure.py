@@ -14,15 +14,15 @@ import pytest
 import skimage.data
 
 from flow.errors import FlowError
-from vidgen.cli import main
-from vidgen.commands import evaluate as command
+from vidgen.app.cli import main
+from vidgen.app.commands import evaluate as command
 from vidgen.errors import ConfigError, InputError, OutputError
 from vidgen.evaluation.inputs import common_size
 from vidgen.evaluation.measure import evaluate, list_metrics
+from vidgen.evaluation.metrics import motion, temporal
 from vidgen.evaluation.report import read_reports
 from vidgen.media.frames import open_sink, open_source
 from vidgen.media.images import write_png
-from vidgen.metrics import motion, temporal
 
 HEIGHT, WIDTH, NUM_FRAMES = 64, 96, 6
 
@@ -411,11 +411,11 @@ def test_a_reference_set_of_one_folder_of_frames_is_a_clip_not_stills(tmp_path: 
     assert as_stills["swd_t"] is None
 
 
-@pytest.mark.parametrize("room", ["metrics", "evaluation", "pages"])
+@pytest.mark.parametrize("room", ["evaluation", "app/pages"])
 @pytest.mark.mostly_long
 def test_messages_of_the_library_name_parameters_and_no_options(room):
-    """The command line turns the names in backticks into its options; see `vidgen.cli.options.as_typed`."""
-    for file in (Path(command.__file__).parents[1] / room).rglob("*.py"):
+    """The command line turns the names in backticks into its options; see `vidgen.app.cli.options.as_typed`."""
+    for file in (Path(command.__file__).parents[2] / room).rglob("*.py"):
         tree = ast.parse(file.read_text())
         docstrings = {ast.get_docstring(node, clean=False) for node in ast.walk(tree) if hasattr(node, "body") and node.body
                       and isinstance(node, ast.Module | ast.ClassDef | ast.FunctionDef)}  # fmt: skip

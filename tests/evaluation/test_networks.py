@@ -14,16 +14,16 @@ from safetensors.torch import save_file
 from torch import Tensor, nn
 from torchvision import models
 
+from tests.evaluation.metrics.test_segmentation import Brightness, scripted
 from tests.evaluation.test_measure import grainy, measure, pan, save, save_video
-from tests.metrics.test_segmentation import Brightness, scripted
 from tests.tiny_networks import clip_tensors, filled
-from vidgen.cli import main
-from vidgen.commands import evaluate as command
+from vidgen.app.cli import main
+from vidgen.app.commands import evaluate as command
 from vidgen.errors import CheckpointError, ConfigError, InputError
 from vidgen.evaluation import report
+from vidgen.evaluation.metrics.backbones import empty
 from vidgen.evaluation.networks import WEIGHTS, WeightsFile, load_networks
 from vidgen.media.images import write_png
-from vidgen.metrics.backbones import empty
 
 ORDER = "psnr,dup_frames,pairs"
 

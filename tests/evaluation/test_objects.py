@@ -9,16 +9,16 @@ import cv2
 import numpy as np
 import pytest
 
+from tests.evaluation.metrics.test_packaging import saved
 from tests.evaluation.test_findings import inspect, pan
-from tests.metrics.test_packaging import saved
 from tools.benchmarks import corrupt
-from vidgen.cli import main
+from vidgen.app.cli import main
+from vidgen.app.pages.findings import cut_out
 from vidgen.errors import ConfigError, InputError
 from vidgen.evaluation import Report, answer, read_reports
 from vidgen.evaluation.objects import meter
 from vidgen.evaluation.objects.color_names import color_name
 from vidgen.evaluation.objects.regions import find_regions
-from vidgen.pages.findings import cut_out
 
 BLUE, RED, GREEN = (40, 70, 170), (170, 30, 35), (40, 140, 60)
 SWAPPED = [BLUE] * 6 + [RED] * 6

@@ -16,15 +16,15 @@ from safetensors.torch import save_file
 from flow.engines import estimate
 from tests.evaluation.test_measure import save
 from tests.tiny_networks import clip_tensors, dino_tensors, filled, i3d_tensors
-from vidgen.cli import main
+from vidgen.app.cli import main
 from vidgen.errors import ConfigError, VidgenError
 from vidgen.evaluation import evaluate
+from vidgen.evaluation.metrics.backbones import ClipTransformer, DinoTransformer
+from vidgen.evaluation.metrics.score import Score
 from vidgen.evaluation.networks import WeightsFile
 from vidgen.evaluation.report import MetricValue
 from vidgen.evaluation.standings import protocol_means
-from vidgen.imaging.pixels import to_tensor
-from vidgen.metrics.backbones import ClipTransformer, DinoTransformer
-from vidgen.metrics.score import Score
+from vidgen.media.imaging.pixels import to_tensor
 
 
 def pair(num_frames: int, height: int = 56, width: int = 90) -> tuple[np.ndarray, np.ndarray]:

@@ -6,12 +6,12 @@ from pathlib import Path
 
 import pytest
 
+from tests.evaluation.metrics.test_packaging import saved
 from tests.evaluation.test_findings import inspect, pan
-from tests.metrics.test_packaging import saved
 from tools.benchmarks import corrupt
 from vidgen.evaluation import scanning
+from vidgen.evaluation.metrics import packaging
 from vidgen.media.frames import MappedSource, open_source
-from vidgen.metrics import packaging
 
 
 class Counting(MappedSource):

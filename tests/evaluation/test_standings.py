@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.media_clips import smooth_frames, write_clip
-from vidgen import cli
+from vidgen.app import cli
 from vidgen.evaluation.pairing import pair_names
 from vidgen.evaluation.report import read_reports
 from vidgen.evaluation.standings import compare_models, rank_videos

@@ -9,11 +9,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from tests.evaluation.metrics.test_packaging import saved
 from tests.evaluation.test_findings import inspect, pan
 from tests.evaluation.test_measure import save_video
-from tests.metrics.test_packaging import saved
 from tools.benchmarks import corrupt
-from vidgen.cli import main
+from vidgen.app.cli import main
 from vidgen.evaluation import Report, answer, rank_videos, read_reports
 from vidgen.evaluation.standings import MIN_DIFFERENCE, ModelComparison, Standings, short_names, student_quantile
 

@@ -12,13 +12,14 @@ import pytest
 import skimage.data
 
 from tests.study_people import answers_to, confused, prefers, study_in, study_of, write_scenes
-from vidgen import cli, durable
-from vidgen.commands.study import build, score
+from vidgen.app import cli
+from vidgen.app.commands.study import build, score
 from vidgen.errors import ConfigError, InputError, OutputExistsError
 from vidgen.evaluation.measure import evaluate
 from vidgen.evaluation.study import json_files, read_answers
 from vidgen.media.frames import open_sink
 from vidgen.media.images import write_png
+from vidgen.system import durable
 
 NUM_SCENES = 16
 

@@ -27,29 +27,29 @@ from flow.errors import FlowError
 from flow.files import read_flow, write_flow
 from tests import media_clips, tiny
 from tests.lite0 import LITE0_FILE
-from vidgen import config, durable
-from vidgen.commands import data as data_command
-from vidgen.commands import models
-from vidgen.commands.report import report
-from vidgen.data import reference_flow
+from vidgen.app.commands import data as data_command
+from vidgen.app.commands import models
+from vidgen.app.commands.report import report
+from vidgen.app.pages.curves import read_training
 from vidgen.errors import VidgenError
+from vidgen.evaluation.metrics import motion, programs
 from vidgen.evaluation.report import read_reports
-from vidgen.imaging.drawings import draw_face, draw_pose
 from vidgen.inference.model import Model
 from vidgen.inference.styles import Styles
 from vidgen.labeling.head import FrameFeatures, Head, TrainedHead
 from vidgen.media import labels
 from vidgen.media.frames import open_source
+from vidgen.media.imaging.drawings import draw_face, draw_pose
 from vidgen.media.keypoints import read_points
 from vidgen.media.labels import LabelTable
-from vidgen.metrics import motion, programs
-from vidgen.pages.curves import read_training
+from vidgen.models.weights import arrays, checkpoints, state_dicts
+from vidgen.models.weights.files import pack
+from vidgen.models.weights.model_file import ModelCard
+from vidgen.system import config, durable
 from vidgen.training import run
 from vidgen.training import settings as run_settings
+from vidgen.training.data import reference_flow
 from vidgen.training.health import doctor_run
-from vidgen.weights import arrays, checkpoints, state_dicts
-from vidgen.weights.files import pack
-from vidgen.weights.model_file import ModelCard
 
 EXPECTED = (VidgenError, FlowError)
 

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from tests.street_scenes import SIZE, maps
-from vidgen import cli
+from vidgen.app import cli
 from vidgen.media import images
 from vidgen.media.frames import open_source
 

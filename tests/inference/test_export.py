@@ -16,7 +16,7 @@ import pytest
 import torch
 
 from tests.exporting import CASES, NUM_LABELS, write_model
-from vidgen.commands.export import export
+from vidgen.app.commands.export import export
 from vidgen.errors import CheckpointError, ConfigError, MissingExtraError, OutputExistsError
 from vidgen.inference.backends import choice
 from vidgen.inference.backends.graphs import GraphBackend, engine_version
@@ -27,9 +27,9 @@ from vidgen.inference.model import Model
 from vidgen.inference.session import Session
 from vidgen.media.frames import open_source
 from vidgen.media.images import write_png
+from vidgen.models.weights import files
+from vidgen.models.weights.checkpoints import shipped
 from vidgen.system.telemetry import import_openvino
-from vidgen.weights import files
-from vidgen.weights.checkpoints import shipped
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 ENGINES = [name for name in ("onnxruntime", "openvino") if engine_version(name)]
@@ -214,7 +214,7 @@ def test_the_file_is_compared_on_real_input_too(compact: tuple[Path, Path], tmp_
 def test_a_graph_that_gives_other_frames_is_not_kept(
     compact: tuple[Path, Path], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from vidgen.networks import layers
+    from vidgen.models.networks import layers
 
     def wrong(self: torch.nn.Module, x: torch.Tensor) -> torch.Tensor:
         normalized = torch.nn.functional.instance_norm(x)
@@ -229,7 +229,7 @@ def test_a_graph_that_gives_other_frames_is_not_kept(
 def test_a_part_that_cannot_be_exported_is_said_by_name(
     compact: tuple[Path, Path], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from vidgen.networks import layers
+    from vidgen.models.networks import layers
 
     def forward(self: torch.nn.Module, x: torch.Tensor) -> torch.Tensor:
         return torch.special.bessel_j0(x)
@@ -478,7 +478,7 @@ class Refuse:
         if name.split(".")[0] == "torch":
             raise ImportError("torch was asked for")
 sys.meta_path.insert(0, Refuse())
-from vidgen.cli import main
+from vidgen.app.cli import main
 sys.exit(main(sys.argv[1:]))
 """
 
@@ -508,7 +508,7 @@ def test_translation_on_a_prepared_graph_loads_no_torch_and_gives_its_frames(eng
 
 
 def test_doctor_names_the_backends_and_what_they_were_found_to_give(prepared: Path) -> None:
-    from vidgen.commands.doctor import doctor
+    from vidgen.app.commands.doctor import doctor
 
     Model.load(prepared, backend=ENGINES[0])  # type: ignore[arg-type]
     said = doctor()["backends"]
@@ -524,7 +524,7 @@ def test_an_exported_model_says_what_it_cannot_do(compact: tuple[Path, Path]) ->
 
 
 def test_bench_measures_every_installed_backend(prepared: Path) -> None:
-    from vidgen.commands.bench import bench
+    from vidgen.app.commands.bench import bench
     from vidgen.inference.speed import as_text
 
     result = bench(prepared, sizes=("48x32",), num_frames=2)

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 from tests.exporting import NUM_LABELS, write_model
-from vidgen.commands.bench import bench
-from vidgen.commands.export import export
+from vidgen.app.commands.bench import bench
+from vidgen.app.commands.export import export
 from vidgen.data.street import Street
 from vidgen.errors import ConfigError
 from vidgen.inference.backends import choice

@@ -11,7 +11,7 @@ from vidgen import nn
 from vidgen.data.drives import TABLE, Drive
 from vidgen.inference.explanation import Explanation
 from vidgen.inference.model import Options
-from vidgen.weights.checkpoints import shipped
+from vidgen.models.weights.checkpoints import shipped
 
 pytestmark = pytest.mark.long
 

@@ -13,13 +13,14 @@ import pytest
 import torch
 
 import vidgen
-from vidgen import cli, nn
+from vidgen import nn
+from vidgen.app import cli
 from vidgen.data.drives import TABLE, Drive
 from vidgen.errors import ConfigError
 from vidgen.inference.explanation import Explanation
 from vidgen.inference.model import Options
-from vidgen.networks.optional import optional_weights
-from vidgen.weights.checkpoints import shipped
+from vidgen.models.networks.optional import optional_weights
+from vidgen.models.weights.checkpoints import shipped
 
 pytestmark = pytest.mark.long
 

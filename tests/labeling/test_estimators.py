@@ -14,13 +14,13 @@ import pytest
 from skimage import data
 
 from vidgen.errors import CheckpointError, InputError, MissingExtraError
-from vidgen.imaging.drawings import NUM_BODY, NUM_FACE, NUM_HAND, Person
 from vidgen.labeling import estimators
 from vidgen.labeling.conditions import ConditionSettings, open_condition
 from vidgen.labeling.estimators import _GRAPHS, _STRIDES, PersonFinder, _anchors, _refined, _Region, _turn, assembled
 from vidgen.labeling.steadying import PointSteadier
 from vidgen.media import images
 from vidgen.media.frames import open_source
+from vidgen.media.imaging.drawings import NUM_BODY, NUM_FACE, NUM_HAND, Person
 from vidgen.media.keypoints import PointFrame
 
 

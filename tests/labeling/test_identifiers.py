@@ -7,9 +7,9 @@ import numpy as np
 import pytest
 
 import vidgen
+from tests.animation.moving_scenes import texture
 from tests.labeling.test_objects import TABLE
 from tests.labeling.test_words import KINDS, ColorDetector, boxes, film
-from tests.single_image.moving_scenes import texture
 from vidgen.errors import InputError
 from vidgen.labeling.detections import FrameDetection
 from vidgen.labeling.identifier_search import _may_be_face
@@ -18,9 +18,9 @@ from vidgen.labeling.jumps import jumps_in
 from vidgen.labeling.words import Query, parse_queries
 from vidgen.media.frames import open_source
 from vidgen.media.images import read_image, write_png
-from vidgen.scene.effects import obscured
-from vidgen.weights import hub
-from vidgen.weights.detector import Detection
+from vidgen.models.scene.effects import obscured
+from vidgen.models.weights import hub
+from vidgen.models.weights.detector import Detection
 
 A_FACE, A_PLATE = np.s_[20:50, 20:50], np.s_[80:95, 300:340]
 

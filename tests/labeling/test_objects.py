@@ -12,10 +12,9 @@ import pytest
 
 import vidgen
 from tests.labeling.test_painted_frames import scene, write_scene
-from vidgen import cli
-from vidgen.commands import answers
+from vidgen.app import cli
+from vidgen.app.commands import answers
 from vidgen.errors import CheckpointError, InputError
-from vidgen.imaging.masks import overlap
 from vidgen.labeling import clips, head, tracking
 from vidgen.labeling.objects import TrackedObjects, outlined
 from vidgen.labeling.outlines import Embedding, Outliner
@@ -24,8 +23,9 @@ from vidgen.labeling.prompts import Prompt, painted_prompts, typed_prompts, with
 from vidgen.media import labels
 from vidgen.media.frames import open_sink, open_source
 from vidgen.media.images import write_png
-from vidgen.weights.files import pack, read_weights
-from vidgen.weights.sam import Proposal
+from vidgen.media.imaging.masks import overlap
+from vidgen.models.weights.files import pack, read_weights
+from vidgen.models.weights.sam import Proposal
 
 TABLE = with_classes(None, list("abcdefgh"))
 

@@ -10,10 +10,10 @@ from PIL import Image
 import vidgen
 from tests.labeling.test_painted_frames import scene, write_scene
 from vidgen.errors import InputError
-from vidgen.imaging.masks import overlap
 from vidgen.labeling.painted import read_painted, warn_of_misfits, with_names
 from vidgen.media.frames import open_source
 from vidgen.media.images import write_png
+from vidgen.media.imaging.masks import overlap
 from vidgen.media.labels import LabelTable
 from vidgen.media.sources import ArraySource
 

@@ -11,12 +11,12 @@ import pytest
 
 from tests.labeling.test_painted_frames import COLORS, LENGTH, scene
 from tests.media_clips import write_clip
-from vidgen.commands import label as command
+from vidgen.app.commands import label as command
 from vidgen.errors import InputError
-from vidgen.imaging.cuts import find_cuts
 from vidgen.labeling.painted import find_table, read_painted, with_earlier_names, with_names
 from vidgen.media import images
 from vidgen.media.frames import Frame, open_source
+from vidgen.media.imaging.cuts import find_cuts
 from vidgen.media.labels import LabelTable
 
 

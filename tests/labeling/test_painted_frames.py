@@ -16,9 +16,9 @@ from torch.nn import functional as F
 import vidgen
 from tests.labeling import test_stillness as park
 from tests.media_clips import write_clip
-from vidgen import cli
-from vidgen.commands import evaluate as evaluate_command
-from vidgen.commands import label as command
+from vidgen.app import cli
+from vidgen.app.commands import evaluate as evaluate_command
+from vidgen.app.commands import label as command
 from vidgen.errors import CheckpointError, ConfigError, InputError
 from vidgen.labeling import head as head_module
 from vidgen.labeling.clips import Labeling, learn
@@ -32,7 +32,7 @@ from vidgen.labeling.writing import head_path, table_path
 from vidgen.media import images, labels
 from vidgen.media.frames import Frame, open_sink, open_source
 from vidgen.media.labels import LabelTable
-from vidgen.weights.files import pack
+from vidgen.models.weights.files import pack
 
 HEIGHT, WIDTH, LENGTH = 64, 96, 8
 RATE = Fraction(1, 25)

@@ -7,7 +7,7 @@ from vidgen.labeling.search import Search
 from vidgen.labeling.words import NotFoundError, Query
 from vidgen.media.frames import open_source
 from vidgen.media.images import write_png
-from vidgen.weights.detector import Detection
+from vidgen.models.weights.detector import Detection
 
 PAINTS = {"red": (120, 30, 45), "white": (130, 130, 135), "blue": (30, 60, 140), "black": (25, 25, 30)}
 

@@ -14,10 +14,8 @@ import numpy as np
 import pytest
 import torch
 
-from vidgen import cli
+from vidgen.app import cli
 from vidgen.errors import InputError
-from vidgen.imaging.conditions import resize_image
-from vidgen.imaging.masks import components, overlap
 from vidgen.labeling.street import TABLE, StreetLabeler, StreetLabels, find_fixed, labeler, shows_street
 from vidgen.labeling.street.classes import EGO_VEHICLE, KNOWN, LANE_MARKING, ROAD, SKY, ids_of
 from vidgen.labeling.street.drives import Drive
@@ -27,6 +25,8 @@ from vidgen.labeling.street.objects import Objects, ObjectTracker, separate
 from vidgen.labeling.street.outlines import outlined
 from vidgen.media import images, labels
 from vidgen.media.frames import open_sink, open_source
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.media.imaging.masks import components, overlap
 
 BUILDING, POLE, PERSON, CAR, TRUCK = ids_of("building", "pole", "person", "car", "truck")
 SIZE = HEIGHT, WIDTH = 108, 192

@@ -10,7 +10,7 @@ from safetensors.torch import save_file
 
 import vidgen
 from tests.labeling.test_painted_frames import scene, write_scene
-from vidgen import cli
+from vidgen.app import cli
 from vidgen.errors import CheckpointError
 from vidgen.labeling import head as heads
 from vidgen.labeling import teacher as teachers
@@ -19,8 +19,8 @@ from vidgen.labeling.painted import read_painted
 from vidgen.labeling.refine import refine
 from vidgen.media import labels
 from vidgen.media.frames import open_source
-from vidgen.networks.dinov2 import Dinov2Features
-from vidgen.weights import hub
+from vidgen.models.networks.dinov2 import Dinov2Features
+from vidgen.models.weights import hub
 
 TABLE = labels.named("camvid")
 

@@ -10,18 +10,18 @@ from skimage import data
 
 import vidgen
 from tests.labeling.test_objects import TABLE, ColorSam, disks
-from vidgen import cli
+from vidgen.app import cli
 from vidgen.editing.clips import open_editor
 from vidgen.editing.parsing import parse_object
 from vidgen.errors import ConfigError, InputError, OutputExistsError
-from vidgen.imaging.masks import Component, overlap
 from vidgen.labeling import tracking
 from vidgen.labeling.finding import open_search
 from vidgen.labeling.words import Query, class_named, single_names
 from vidgen.media.frames import open_sink, open_source
 from vidgen.media.images import read_image, write_png
-from vidgen.weights import hub
-from vidgen.weights.detector import Detection
+from vidgen.media.imaging.masks import Component, overlap
+from vidgen.models.weights import hub
+from vidgen.models.weights.detector import Detection
 
 KINDS = {"ball": range(1, 9), "first ball": [1], "second ball": [2], "person": [1], "face": [3], "horse": [4], "bicycle": [5]}
 KINDS |= {"tennis racket": [6], "license plate": [7], "car": [8]}

@@ -10,11 +10,11 @@ import pytest
 
 from tests.media_clips import smooth_frames, write_clip
 from tests.stored import run
-from vidgen.commands.deflicker import Deflicker
-from vidgen.commands.translate import Translate
+from vidgen.app.commands.deflicker import Deflicker
+from vidgen.app.commands.translate import Translate
+from vidgen.app.jobs.companions import Companion
+from vidgen.app.jobs.several import find_sources
 from vidgen.errors import InputError
-from vidgen.jobs.companions import Companion
-from vidgen.jobs.several import find_sources
 from vidgen.media import images
 from vidgen.media.frames import list_sources, open_source
 

@@ -13,10 +13,10 @@ import pytest
 
 from tests import media_clips
 from tests.folder_layouts import STILLS
-from vidgen import durable
 from vidgen.errors import InputError, OutputError
 from vidgen.media import color, frames, images
 from vidgen.media.labels import LabelTable
+from vidgen.system import durable
 
 CLOCK = {"time_base": Fraction(1, 25), "frame_rate": Fraction(25)}
 

@@ -16,9 +16,9 @@ import pytest
 from PIL import Image, ImageCms
 
 from tests import media_clips
-from vidgen import durable
 from vidgen.errors import InputError, OutputError
 from vidgen.media import images
+from vidgen.system import durable
 
 IDS = np.array([[0, 7, 119, 255], [1, 2, 3, 4]], np.uint8)
 

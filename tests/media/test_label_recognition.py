@@ -10,16 +10,16 @@ import pytest
 
 import vidgen
 from tests.media_clips import write_clip
-from vidgen.data.sequences import find_sequences, validation_of
 from vidgen.data.street import Street
-from vidgen.data.survey import survey
 from vidgen.errors import InputError, LossyLabelsError
 from vidgen.media import images, labels
 from vidgen.media.frames import Frame, open_source
 from vidgen.media.label_names import nearest_classes
 from vidgen.media.label_recognition import LabelReader, recognize
 from vidgen.media.label_restoration import open_label_maps
+from vidgen.training.data.sequences import find_sequences, validation_of
 from vidgen.training.recipes import choose
+from vidgen.training.survey import survey
 
 SHOWN = {
     "sky": np.s_[:30],

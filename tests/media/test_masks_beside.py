@@ -8,11 +8,11 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from vidgen.commands.data import check, pack
-from vidgen.data.stills import match_names
+from vidgen.app.commands.data import check, pack
 from vidgen.errors import InputError
 from vidgen.media.frames import list_sources, open_source
 from vidgen.media.masks_beside import of_kind
+from vidgen.media.stills import match_names
 
 
 def fill(folder: Path, photo: str, mask: str, *, count: int = 3, grows: bool = False) -> None:

@@ -5,7 +5,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from vidgen import cli
+from vidgen.app import cli
 from vidgen.errors import InputError
 from vidgen.labeling.segmenter import train_segmenter
 from vidgen.media import images, labels

@@ -16,9 +16,9 @@ from av.stream import Disposition
 
 from tests import media_clips
 from vidgen.errors import InputError
-from vidgen.imaging import conditions
 from vidgen.media import frames, tracks, video
 from vidgen.media.frames import open_sink
+from vidgen.media.imaging import conditions
 
 VARIABLE_TIMES = [0, 3000, 4500, 12000, 12001, 30000, 33003, 90000, 93000, 96000]
 

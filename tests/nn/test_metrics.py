@@ -13,7 +13,7 @@ from tests.evaluation.test_findings import pan
 from tests.evaluation.test_protocols import pair
 from vidgen.errors import InputError
 from vidgen.evaluation import evaluate
-from vidgen.imaging.pixels import to_tensor
+from vidgen.media.imaging.pixels import to_tensor
 
 pytestmark = pytest.mark.long  # importing torchmetrics takes seconds
 

@@ -14,8 +14,8 @@ import vidgen
 from vidgen import nn
 from vidgen.errors import ConfigError, InputError, OutputExistsError
 from vidgen.media.labels import named
-from vidgen.weights.checkpoints import shipped
-from vidgen.weights.model_file import read_card
+from vidgen.models.weights.checkpoints import shipped
+from vidgen.models.weights.model_file import read_card
 
 RANDOM = torch.Generator().manual_seed(0)
 LABELS = torch.randint(4, (1, 4, 4, 6), generator=RANDOM).repeat_interleave(8, 2).repeat_interleave(8, 3)

@@ -77,28 +77,28 @@ BESIDE = {
 """Who may import whom on the same floor."""
 FRONT_DOOR = "vidgen"
 SHARED = {"base", "settings", "cascade", "clip_cascade"}  # files of the translators' room that are no translators
-REGISTER_VID2VID = {"vidgen.translators.vid2vid", "vidgen.translators.settings.vid2vid"}
-TRANSLATOR_INTERFACE = {"vidgen.translators.base", "vidgen.translators.settings"}
+REGISTER_VID2VID = {"vidgen.models.translators.vid2vid", "vidgen.models.translators.settings.vid2vid"}
+TRANSLATOR_INTERFACE = {"vidgen.models.translators.base", "vidgen.models.translators.settings"}
 KINDLESS = ("recurrence", "model", "stages", "losses")
 ONLY_IN = {
     "av": {f"vidgen.media.{name}" for name in ("cameras", "conversion", "decoding", "encoding", "tracks")},
     "PIL": {"vidgen.media.images", "vidgen.media.color"},
-    "llvmlite": {"vidgen.kernels.machine_code"},
-    "click": {"vidgen.cli"},
-    "yaml": {"vidgen.config", "vidgen.data.photo_sets.formats"},  # the last reads the files of other programs
+    "llvmlite": {"vidgen.models.kernels.machine_code"},
+    "click": {"vidgen.app.cli"},
+    "yaml": {"vidgen.system.config", "vidgen.media.photo_sets.formats"},  # the last reads the files of other programs
     **{
         name: set()
         for name in ("openvino", "pickle", "dill", "marshal", "shelve", "joblib", "tarfile", "torchvision.io", "decord", "imageio")
     },
 }
-LOADERS = {"vidgen.weights.state_dicts", "flow.engines"}  # the last: RAFT's published files
-PROGRAM_LOADERS = {"vidgen.metrics.programs"}  # for a file that the user names for that purpose
+LOADERS = {"vidgen.models.weights.state_dicts", "flow.engines"}  # the last: RAFT's published files
+PROGRAM_LOADERS = {"vidgen.evaluation.metrics.programs"}  # for a file that the user names for that purpose
 OPENERS = {
-    "vidgen.durable": "it is the one",
+    "vidgen.system.durable": "it is the one",
     "vidgen.training.run": "run.lock has no content worth keeping",
     "vidgen.training.recorder": "metrics.jsonl grows by lines, and a half line is dropped on resume",
     "vidgen.media.sources": "a scratch copy of standard input",
-    "vidgen.studio.archives": "an archive that goes to the browser as it is packed",
+    "vidgen.app.studio.archives": "an archive that goes to the browser as it is packed",
 }
 FORBIDDEN_CALLS = {
     "eval",
@@ -223,7 +223,7 @@ def floor_faults(source: Source, target: str, where: str) -> Iterator[str]:
         if source.name not in REGISTER_VID2VID and target not in TRANSLATOR_INTERFACE:
             yield f"{where}: imports {target}; vid2vid only uses the translators' interface, and only its registration uses it"
     elif room == target_room == "translators":
-        if target != "vidgen.translators" and target not in _allowed(source):
+        if target != "vidgen.models.translators" and target not in _allowed(source):
             yield f"{where}: a translator imports the translator {target}; shared blocks go down to networks"
     elif target == FRONT_DOOR or (FLOORS[target_room] >= FLOORS[room] and (room, target_room) not in BESIDE):
         yield f"{where}: {room} imports {target}, which is not below it"
@@ -233,7 +233,7 @@ def _allowed(source: Source) -> set[str]:
     """What a file of the translators' room may import of it: what is shared, its own settings, and the cascades'."""
     name = source.name.rpartition(".")[2]
     own = (f"settings.{name}", "settings.cascade", "settings.clip_cascade")
-    return {f"vidgen.translators.{name}" for name in (*SHARED, *own)}
+    return {f"vidgen.models.translators.{name}" for name in (*SHARED, *own)}
 
 
 def call_faults(source: Source) -> Iterator[str]:
@@ -253,7 +253,7 @@ def call_faults(source: Source) -> Iterator[str]:
             if key in keywords and not is_literal(keywords[key], False):
                 yield f"{where}: {name}(..., {key}=...)"
         if source.room != "flow" and source.name not in OPENERS and writes(node, name):
-            yield f"{where}: {name or ast.unparse(node.func)} writes; vidgen.durable does that"
+            yield f"{where}: {name or ast.unparse(node.func)} writes; vidgen.system.durable does that"
 
 
 def is_literal(node: ast.AST | None, value: bool) -> bool:
@@ -261,7 +261,7 @@ def is_literal(node: ast.AST | None, value: bool) -> bool:
 
 
 def writes(call: ast.Call, name: str) -> bool:
-    """Whether a call opens a file for writing, or writes a whole one, by any other means than vidgen.durable."""
+    """Whether a call opens a file for writing, or writes a whole one, by any other means than vidgen.system.durable."""
     if isinstance(call.func, ast.Attribute) and call.func.attr in ("write_text", "write_bytes"):
         return not name.startswith("durable.")
     if name in ("os.replace", "os.rename", "shutil.move", "torch.save", "np.save", "np.savez"):
@@ -320,11 +320,11 @@ def test_nothing_new_builds_on_what_is_kept_for_stored_models(sources: list[Sour
 
     current = [source for source in sources if not is_kept(source.name)]
     users = {source.name for source in current if any(is_kept(item.target) for item in source.imports(KNOWN))}
-    assert users == {"vidgen.data.clips", "vidgen.data.street", "vidgen.vid2vid.kinds"}
+    assert users == {"vidgen.training.data.clips", "vidgen.data.street", "vidgen.models.vid2vid.kinds"}
 
 
 def test_the_recurrence_and_its_training_ask_for_no_kind_of_generator(sources: list[Source]) -> None:
-    shared = [source for source in sources if source.name.startswith(tuple(f"vidgen.vid2vid.{name}" for name in KINDLESS))]
+    shared = [source for source in sources if source.name.startswith(tuple(f"vidgen.models.vid2vid.{name}" for name in KINDLESS))]
     assert len(shared) >= len(KINDLESS)
     for source in shared:
         assert not [node.lineno for node in source.nodes if dotted(node).endswith("config.generator")], source.name
@@ -340,35 +340,35 @@ def test_training_asks_for_no_kind_of_generator(sources: list[Source]) -> None:
 def test_the_training_loop_names_no_translator_and_no_file_format(sources: list[Source]) -> None:
     loop = next((source for source in sources if source.name == "vidgen.training.loop"), None)
     assert loop is not None
-    translators = {name.split(".")[-1] for name in KNOWN if name.startswith("vidgen.translators.")} - SHARED
+    translators = {name.split(".")[-1] for name in KNOWN if name.startswith("vidgen.models.translators.")} - SHARED
     texts = {node.value for node in ast.walk(loop.tree) if isinstance(node, ast.Constant) and isinstance(node.value, str)}
     imported = {item.target for item in loop.imports(KNOWN)}
     assert not texts & translators
     assert not {text for text in texts if text.startswith(".") and text[1:].isalnum()}
-    assert not {f"vidgen.translators.{name}" for name in translators} & imported
+    assert not {f"vidgen.models.translators.{name}" for name in translators} & imported
 
 
 @pytest.mark.parametrize(
     ("module", "code"),
     [
         ("flow.warp", "from vidgen.errors import InputError"),
-        ("vidgen.networks.layers", "from vidgen.config import Settings"),
-        ("vidgen.metrics.quality", "from vidgen.weights import files"),
-        ("vidgen.translators.singan", "from vidgen.translators.vid2vid import Config"),
-        ("vidgen.translators.singan", "from vidgen.translators.settings.vid2vid import Config"),
-        ("vidgen.translators.settings.singan", "from vidgen.translators.singan import SinGAN"),
-        ("vidgen.translators.vid2vid", "def f():\n    from vidgen.media import video"),
-        ("vidgen.translators.singan", "from vidgen.vid2vid.recurrence import Carry"),
-        ("vidgen.vid2vid.model", "from vidgen.translators.pix2pix import Config"),
+        ("vidgen.models.networks.layers", "from vidgen.system.config import Settings"),
+        ("vidgen.evaluation.metrics.quality", "from vidgen.models.weights import files"),
+        ("vidgen.models.translators.singan", "from vidgen.models.translators.vid2vid import Config"),
+        ("vidgen.models.translators.singan", "from vidgen.models.translators.settings.vid2vid import Config"),
+        ("vidgen.models.translators.settings.singan", "from vidgen.models.translators.singan import SinGAN"),
+        ("vidgen.models.translators.vid2vid", "def f():\n    from vidgen.media import video"),
+        ("vidgen.models.translators.singan", "from vidgen.models.vid2vid.recurrence import Carry"),
+        ("vidgen.models.vid2vid.model", "from vidgen.models.translators.pix2pix import Config"),
         ("vidgen.media.images", "import av"),
         ("vidgen.media.video", "from PIL import Image"),
-        ("vidgen.commands.train", "import click"),
-        ("vidgen.jobs.driver", "from vidgen.commands import translate"),
+        ("vidgen.app.commands.train", "import click"),
+        ("vidgen.app.jobs.driver", "from vidgen.app.commands import translate"),
         ("vidgen.training.run", "from yaml import safe_load"),
-        ("vidgen.data.clips", "import vidgen.training.loop"),
-        ("vidgen.metrics.quality", "import torchvision"),
+        ("vidgen.training.data.clips", "import vidgen.training.loop"),
+        ("vidgen.evaluation.metrics.quality", "import torchvision"),
         ("vidgen.media.images", "from torchvision import io"),
-        ("vidgen.weights.state_dicts", "import pickle"),
+        ("vidgen.models.weights.state_dicts", "import pickle"),
     ],
 )
 def test_a_forbidden_import_is_seen(module: str, code: str) -> None:
@@ -378,20 +378,20 @@ def test_a_forbidden_import_is_seen(module: str, code: str) -> None:
 @pytest.mark.parametrize(
     ("module", "code"),
     [
-        ("vidgen.data.clips", "torch.load(path, weights_only=True)"),
-        ("vidgen.weights.state_dicts", "torch.load(path)"),
-        ("vidgen.weights.state_dicts", "torch.load(path, weights_only=safe)"),
+        ("vidgen.training.data.clips", "torch.load(path, weights_only=True)"),
+        ("vidgen.models.weights.state_dicts", "torch.load(path)"),
+        ("vidgen.models.weights.state_dicts", "torch.load(path, weights_only=safe)"),
         ("vidgen.media.video", "cv2.VideoCapture(name)"),
-        ("vidgen.config", "yaml.load(text, Loader=loader)"),
-        ("vidgen.commands.train", "subprocess.run(line, shell=True)"),
-        ("vidgen.commands.train", "eval(text)"),
-        ("vidgen.data.clips", "np.load(path, allow_pickle=True)"),
-        ("vidgen.weights.state_dicts", "archive.extractall(folder)"),
-        ("vidgen.commands.report", "open(path, 'w')"),
-        ("vidgen.commands.report", "(folder / name).open(mode='a')"),
-        ("vidgen.commands.report", "Path(name).write_text(page)"),
-        ("vidgen.weights.files", "torch.save(state, path)"),
-        ("vidgen.weights.state_dicts", "torch.jit.load(path)"),
+        ("vidgen.system.config", "yaml.load(text, Loader=loader)"),
+        ("vidgen.app.commands.train", "subprocess.run(line, shell=True)"),
+        ("vidgen.app.commands.train", "eval(text)"),
+        ("vidgen.training.data.clips", "np.load(path, allow_pickle=True)"),
+        ("vidgen.models.weights.state_dicts", "archive.extractall(folder)"),
+        ("vidgen.app.commands.report", "open(path, 'w')"),
+        ("vidgen.app.commands.report", "(folder / name).open(mode='a')"),
+        ("vidgen.app.commands.report", "Path(name).write_text(page)"),
+        ("vidgen.models.weights.files", "torch.save(state, path)"),
+        ("vidgen.models.weights.state_dicts", "torch.jit.load(path)"),
     ],
 )
 def test_a_forbidden_call_is_seen(module: str, code: str) -> None:
@@ -399,6 +399,8 @@ def test_a_forbidden_call_is_seen(module: str, code: str) -> None:
 
 
 def test_what_the_house_allows_is_not_a_fault() -> None:
-    code = "from vidgen import durable\ndurable.write_text(path, text)\nopen(path, 'rb')\ntorch.load(path, weights_only=True)\n"
-    source = Source("vidgen.weights.state_dicts", ast.parse(code))
+    code = (
+        "from vidgen.system import durable\ndurable.write_text(path, text)\nopen(path, 'rb')\ntorch.load(path, weights_only=True)\n"
+    )
+    source = Source("vidgen.models.weights.state_dicts", ast.parse(code))
     assert [*import_faults(source), *call_faults(source), *form_faults(source)] == []

@@ -9,17 +9,17 @@ import torch
 import yaml
 
 from tests.conftest import REPOSITORY
-from vidgen import config
 from vidgen.errors import ConfigError
 from vidgen.media import labels
-from vidgen.runtime import Runtime
+from vidgen.models.runtime import Runtime
+from vidgen.models.translators import available, vid2vid
+from vidgen.models.weights import pretrained
+from vidgen.system import config
 from vidgen.training import run
 from vidgen.training import settings as run_settings
 from vidgen.training.loop import LoopSettings, Trainer
 from vidgen.training.settings import load_run_config
-from vidgen.translators import available, vid2vid
 from vidgen.types import Batch, Condition
-from vidgen.weights import pretrained
 
 CONFIGS = sorted((REPOSITORY / "configs").glob("*/*.yaml"))
 CONFIGS_OF_ANOTHER_KIND = {"deepsim": "pix2pixhd"}

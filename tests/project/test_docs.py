@@ -15,8 +15,9 @@ import pytest
 import vidgen
 from tests import chromium
 from tests.conftest import REPOSITORY
-from vidgen import cli, config
-from vidgen.commands import catalog
+from vidgen.app import cli
+from vidgen.app.commands import catalog
+from vidgen.system import config
 
 
 @pytest.fixture(scope="session")

@@ -29,15 +29,16 @@ from tests.conftest import REPOSITORY
 from tests.labeling.test_words import boxes, detector, film  # noqa: F401
 from tests.media_clips import smooth_frames
 from tests.media_clips import write_clip as write_footage
-from tests.networks.test_hed import line_detector
+from tests.models.networks.test_hed import line_detector
 from tests.study_people import answers_to, confused, prefers, study_in
 from tests.training.test_preflight import write_nvidia_layout
-from vidgen import cli, durable
-from vidgen.cli.options import Command
-from vidgen.commands import demo_street
+from vidgen.app import cli
+from vidgen.app.cli.options import Command
+from vidgen.app.commands import demo_street
 from vidgen.data.street import Street, write_clip
 from vidgen.media import images, labels
 from vidgen.media.frames import open_sink
+from vidgen.system import durable
 
 HEIGHT, WIDTH, FPS = 48, 96, 12
 
@@ -340,7 +341,7 @@ def test_an_example_of_a_help_text_runs(
     if line.startswith("eval "):
         line = line.removeprefix('eval "$(').removesuffix(')"')
     if line == "vidgen models download":
-        monkeypatch.setattr("vidgen.weights.hub.fetch", lambda network: Path(network.name))
+        monkeypatch.setattr("vidgen.models.weights.hub.fetch", lambda network: Path(network.name))
     if line.startswith("vidgen edit clip.mp4"):
         request.getfixturevalue("detector")
         film([boxes(person=np.s_[10:110, 100:150], face=np.s_[14:40, 112:138], car=np.s_[40:80, 250:320])] * 2)

@@ -13,9 +13,9 @@ from torch import Tensor, nn
 
 import vidgen
 from tests import tiny
-from vidgen import translators
 from vidgen.errors import ConfigError
-from vidgen.networks.adversary import Adversary
+from vidgen.models import translators
+from vidgen.models.networks.adversary import Adversary
 from vidgen.training import settings as run_settings
 from vidgen.training.train import train
 
@@ -29,9 +29,9 @@ from typing import Literal
 import torch
 from torch import nn
 
-from vidgen.networks.encoding import encode
-from vidgen.translators.base import Translator
-from vidgen.translators.settings import ConditionalConfig
+from vidgen.models.networks.encoding import encode
+from vidgen.models.translators.base import Translator
+from vidgen.models.translators.settings import ConditionalConfig
 from vidgen.types import Output, Phase, Stage
 
 RENAMES = {}

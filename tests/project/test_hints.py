@@ -20,13 +20,13 @@ import pytest
 import vidgen.nn
 from tests import media_clips
 from tests.conftest import REPOSITORY
-from vidgen import cli
-from vidgen.cli.options import _OPTIONS_OF_PARAMETERS, as_typed
-from vidgen.commands.deflicker import Deflicker
+from vidgen.app import cli
+from vidgen.app.cli.options import _OPTIONS_OF_PARAMETERS, as_typed
+from vidgen.app.commands.deflicker import Deflicker
 from vidgen.errors import InputError
 from vidgen.media.arrays import ArrayFormat
 from vidgen.media.frames import open_sink
-from vidgen.tasks import Task
+from vidgen.system.tasks import Task
 from vidgen.training.settings import run_schema
 
 OPTION = re.compile(r"(?<![\w-])--[a-z][\w-]+")
@@ -209,7 +209,7 @@ def importers() -> dict[str, set[str]]:
 
 def tasks_in(modules: set[str]) -> list[type[Task]]:
     """The tasks that those of some modules define which hold commands."""
-    own = [importlib.import_module(name) for name in modules if name.startswith("vidgen.commands.")]
+    own = [importlib.import_module(name) for name in modules if name.startswith("vidgen.app.commands.")]
     classes = [
         kind for module in own for _, kind in inspect.getmembers(module, inspect.isclass) if kind.__module__ == module.__name__
     ]

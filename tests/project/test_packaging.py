@@ -20,8 +20,8 @@ import vidgen
 from tests import tiny
 from tests.conftest import REPOSITORY
 from vidgen import errors
+from vidgen.app.studio.jobs import Job
 from vidgen.media import images
-from vidgen.studio.jobs import Job
 from vidgen.system.shadowing import describe_hidden_flow
 
 PROJECT = tomllib.loads((REPOSITORY / "pyproject.toml").read_text(encoding="utf-8"))["project"]
@@ -97,7 +97,7 @@ def test_the_console_script_gives_the_version() -> None:
 def test_help_and_usage_load_nothing_slow(arguments: list[str]) -> None:
     settings = "{'pydantic'}" if len(arguments) == 1 else "set()"  # which the options of one command are read from
     code = (
-        "import sys; from vidgen.cli import main; main(sys.argv[1:]);"
+        "import sys; from vidgen.app.cli import main; main(sys.argv[1:]);"
         "slow = {'torch', 'torchvision', 'kornia', 'numpy', 'av', 'cv2', 'PIL', 'rich', 'jinja2'};"
         f"slow = (slow | {settings}) & set(sys.modules);"
         "sys.exit(f'loaded {slow}' if slow else 0)"
@@ -121,7 +121,7 @@ WITHOUT_TORCH = {
 """Commands, and something that each prints."""
 RUN_EACH = """
 import sys
-from vidgen.cli import main
+from vidgen.app.cli import main
 for line in sys.argv[1:]:
     assert main(line.split()) == 0, f"{line} failed"
     assert "torch" not in sys.modules, f"{line} loaded torch"
@@ -161,7 +161,7 @@ def test_the_wheel_holds_both_packages_with_their_data_and_nothing_else(tmp_path
         wheel.extractall(tmp_path / "installed")
     assert names == {*packaged, *(f"vidgen/{name}" for name in configs)}
     assert {"vidgen/py.typed", "flow/py.typed"} <= names
-    assert "vidgen = vidgen.cli:main" in about["entry_points.txt"]
+    assert "vidgen = vidgen.app.cli:main" in about["entry_points.txt"]
     assert f"Name: {errors.DISTRIBUTION}\n" in about["METADATA"]
     assert f"Version: {vidgen.__version__}\n" in about["METADATA"]
     line = [sys.executable, "-m", "vidgen", "config", "list", "--json"]

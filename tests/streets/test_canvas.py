@@ -29,18 +29,18 @@ from tests.street_scenes import (
     plain_street,
 )
 from vidgen.data.street import Street
-from vidgen.imaging.motion import warp
 from vidgen.media import labels
+from vidgen.media.geometry.cleaning import cleaned
+from vidgen.media.geometry.coordinates import grid, sample, scaling
+from vidgen.media.imaging.motion import warp
+from vidgen.media.label_roles import roles_of
 from vidgen.streets.canvas import Canvas
-from vidgen.streets.coordinates import grid, sample, scaling
 from vidgen.streets.drawing import trees
 from vidgen.streets.drawing.scenery import soften_skyline
 from vidgen.streets.library import town
 from vidgen.streets.library.library_file import Photo
 from vidgen.streets.lighting.daylight import DAYLIGHTS
-from vidgen.streets.planning.cleaning import cleaned
 from vidgen.streets.planning.world.sight import trunks_in
-from vidgen.streets.roles import roles_of
 from vidgen.streets.textures import Texture, tiled
 from vidgen.types import DaylightName
 

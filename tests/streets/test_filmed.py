@@ -7,12 +7,12 @@ import pytest
 
 from tests.street_scenes import BUILDING, CAR, ROAD, SKY, TREE
 from tests.streets.test_lighting import car, gray_library, plans, street
-from vidgen.imaging.weather import KINDS, Weather
+from vidgen.media.imaging.weather import KINDS, Weather
+from vidgen.media.label_roles import NO_CLASS
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.filmed.emitters import Windows, find_lamps, find_signals
 from vidgen.streets.filmed.sky import false_patches, separate_sky
 from vidgen.streets.lighting.daylight import DAYLIGHTS
-from vidgen.streets.roles import NO_CLASS
 
 
 def photo_of(labels):

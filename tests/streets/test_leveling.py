@@ -7,9 +7,9 @@ import numpy as np
 import pytest
 
 from tests.street_scenes import BUILDING, CLASSES, ROAD
+from vidgen.media.label_roles import roles_of
 from vidgen.streets.library.leveling import fit_tilt, leveled
 from vidgen.streets.library.library_file import Photo
-from vidgen.streets.roles import roles_of
 
 
 def test_the_tilt_is_fitted_in_spite_of_roofs():

@@ -7,17 +7,17 @@ import numpy as np
 import pytest
 
 from tests.street_scenes import BUILDING, CAR, CLASSES, ROAD, SKY, TREE, library, library_of, maps
-from vidgen.imaging.motion import warp
-from vidgen.imaging.weather import KINDS, Weather
-from vidgen.streets.camera import CameraStep, Rotation
+from vidgen.media.geometry.camera import CameraStep, Rotation
+from vidgen.media.geometry.coordinates import grid
+from vidgen.media.geometry.pinhole import Pinhole, Pose
+from vidgen.media.imaging.motion import warp
+from vidgen.media.imaging.weather import KINDS, Weather
 from vidgen.streets.canvas import Canvas
-from vidgen.streets.coordinates import grid
 from vidgen.streets.library import fleet, town
 from vidgen.streets.library.library_file import Photo
 from vidgen.streets.lighting.daylight import DAYLIGHTS
 from vidgen.streets.lighting.ground import Ground
 from vidgen.streets.lighting.landmarks import Landmarks
-from vidgen.streets.planning.pinhole import Pinhole, Pose
 from vidgen.streets.planning.plan import Vehicle
 from vidgen.streets.planning.planner import Planner
 from vidgen.streets.planning.world.sight import Legend

@@ -12,13 +12,15 @@ import pytest
 
 import vidgen
 from tests.street_scenes import CAR, SIZE, drive, maps
-from vidgen import cli, durable, looks
+from vidgen.app import cli
 from vidgen.errors import ConfigError, InputError
 from vidgen.inference.model import Options
 from vidgen.labeling import street
 from vidgen.media import images, labels
 from vidgen.media.frames import open_source
+from vidgen.streets import looks
 from vidgen.streets.library.index import NO_PHOTO
+from vidgen.system import durable
 
 STORED = Path(__file__).parents[1] / "fixtures" / "streets"
 AS_CITYSCAPES = np.array([23, 11, 17, 7, 8, 21, 35, 26, 24], np.uint8)

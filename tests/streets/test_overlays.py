@@ -4,11 +4,11 @@ import cv2
 import numpy as np
 import pytest
 
-from vidgen.imaging.bars import within_bars
 from vidgen.media.frames import Frame
+from vidgen.media.imaging.bars import within_bars
 from vidgen.media.label_colors import FootageError, find_restorer
+from vidgen.media.label_roles import Role
 from vidgen.streets.filmed.overlays import Overlays
-from vidgen.streets.roles import Role
 
 
 def still(seed=0):

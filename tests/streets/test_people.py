@@ -10,19 +10,19 @@ import pytest
 
 from tests.street_scenes import CAR, CLASSES, PEDESTRIAN, TREE, gray_photo, library_of
 from tests.streets.test_vehicles import CAMERA, WIDTH, error_degrees, pose, street
-from vidgen.imaging.masks import Component, components
-from vidgen.imaging.motion import warp
+from vidgen.media.geometry.pinhole import Pose
+from vidgen.media.imaging.masks import Component, components
+from vidgen.media.imaging.motion import warp
+from vidgen.media.label_roles import roles_of
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.drawing.outfits import outfit_of
 from vidgen.streets.library import figures, fleet
 from vidgen.streets.planning.figures import kinds
 from vidgen.streets.planning.figures.crowd import Crowd
 from vidgen.streets.planning.figures.detector import MAX_FIGURES, FigureDetector
-from vidgen.streets.planning.pinhole import Pose
 from vidgen.streets.planning.plan import Figure
 from vidgen.streets.planning.planner import Planner
 from vidgen.streets.planning.track import Viewpoint
-from vidgen.streets.roles import roles_of
 
 NAMES = (*CLASSES, "rider", "bicycle")
 RIDER, BICYCLE, POLE = map(NAMES.index, ("rider", "bicycle", "pole"))

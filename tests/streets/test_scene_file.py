@@ -9,15 +9,15 @@ import numpy as np
 import pytest
 
 import vidgen
-from vidgen.commands.drive import drive
+from vidgen.app.commands.drive import drive
 from vidgen.data.drives import Drive
 from vidgen.data.drives.scene_file import scene_beside
 from vidgen.data.drives.scene_planner import ScenePlanner
 from vidgen.errors import ConfigError, InputError
 from vidgen.inference.model import Options
-from vidgen.inference.street.planner_process import PlannerProcess
 from vidgen.media.frames import open_source
 from vidgen.streets.library import fleet
+from vidgen.streets.translation.planner_process import PlannerProcess
 
 STORED = Path(__file__).parents[1] / "fixtures" / "stored" / "scene"
 DRIVE = Drive(seed=5, size=(64, 128), fps=10, height_m=2)

@@ -10,10 +10,12 @@ import pytest
 
 from tests.street_scenes import BUILDING, CAR, CLASSES, MARKING, PAVEMENT, ROAD, TREE, gray_photo, library_of
 from vidgen.data.drives import TABLE, Drive
-from vidgen.imaging.masks import overlap
-from vidgen.imaging.motion import warp
+from vidgen.media.geometry.coordinates import scaling
+from vidgen.media.geometry.pinhole import Pinhole, Pose
+from vidgen.media.imaging.masks import overlap
+from vidgen.media.imaging.motion import warp
+from vidgen.media.label_roles import roles_of
 from vidgen.streets.canvas import Canvas
-from vidgen.streets.coordinates import scaling
 from vidgen.streets.drawing import bodywork
 from vidgen.streets.drawing.impostors import hull_in_view
 from vidgen.streets.drawing.lamps import vehicle_glow
@@ -25,13 +27,11 @@ from vidgen.streets.planning.collisions import clear_of
 from vidgen.streets.planning.detection import detect, silhouette_of
 from vidgen.streets.planning.hood import Hood, hood_in
 from vidgen.streets.planning.occlusion import near_to_far
-from vidgen.streets.planning.pinhole import Pinhole, Pose
 from vidgen.streets.planning.plan import Vehicle
 from vidgen.streets.planning.planner import Planner
 from vidgen.streets.planning.track import Viewpoint
 from vidgen.streets.planning.tracker import VehicleTracker
 from vidgen.streets.planning.traffic import Traffic
-from vidgen.streets.roles import roles_of
 
 HEIGHT, WIDTH = 180, 320
 CAMERA = Pinhole(HEIGHT / WIDTH, horizon=0.26)

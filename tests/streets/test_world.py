@@ -11,12 +11,14 @@ import numpy as np
 import pytest
 
 from tests.street_scenes import BUILDING, CLASSES, PAVEMENT, ROAD, SKY, TREE, gray_photo, library_of
-from vidgen.imaging.masks import blurred, grown, overlap
-from vidgen.imaging.motion import warp
-from vidgen.imaging.sharpness import fine_contrast
-from vidgen.streets.camera import CameraStep, Rotation
+from vidgen.media.geometry.camera import CameraStep, Rotation
+from vidgen.media.geometry.coordinates import grid
+from vidgen.media.geometry.egomotion import Geometry
+from vidgen.media.geometry.pinhole import Pinhole
+from vidgen.media.imaging.masks import blurred, grown, overlap
+from vidgen.media.imaging.motion import warp
+from vidgen.media.imaging.sharpness import fine_contrast
 from vidgen.streets.canvas import Canvas
-from vidgen.streets.coordinates import grid
 from vidgen.streets.drawing.geometry import SceneryGeometry
 from vidgen.streets.drawing.walls import floors_of
 from vidgen.streets.library import fleet, town
@@ -24,8 +26,6 @@ from vidgen.streets.library.library_file import Cutout, Photo
 from vidgen.streets.library.rectification import pieces_in, rectify
 from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.library.shading import shaded_house, shaded_leaves
-from vidgen.streets.planning.egomotion import Geometry
-from vidgen.streets.planning.pinhole import Pinhole
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.planning.planner import Planner
 from vidgen.streets.planning.world.course import course_of

@@ -19,7 +19,7 @@ from click.testing import CliRunner
 
 from tests.conftest import REPOSITORY
 from tools.benchmarks import bench_busy, bench_footage
-from vidgen import runtime
+from vidgen.models import runtime
 from vidgen.system import control_groups, cpus, spinning, tuning
 from vidgen.training.estimate import available_megabytes
 
@@ -84,7 +84,9 @@ def test_several_processes_share_what_may_be_used_unless_the_user_says_otherwise
     [({}, "None 5000"), ({"OMP_WAIT_POLICY": "ACTIVE"}, "ACTIVE None"), ({"GOMP_SPINCOUNT": "7"}, "None 7")],
 )
 def test_threads_sleep_while_they_wait_unless_the_user_says_otherwise(said: dict[str, str], expected: str) -> None:
-    code = "import os, vidgen.cli; vidgen.cli.main([]); print(os.environ.get('OMP_WAIT_POLICY'), os.environ.get('GOMP_SPINCOUNT'))"
+    code = (
+        "import os, vidgen.app.cli as cli; cli.main([]); print(os.environ.get('OMP_WAIT_POLICY'), os.environ.get('GOMP_SPINCOUNT'))"
+    )
     names = ("OMP_WAIT_POLICY", "GOMP_SPINCOUNT", "KMP_BLOCKTIME")
     environment = {name: value for name, value in os.environ.items() if name not in names}
     done = subprocess.run([sys.executable, "-c", code], env=environment | said, cwd=REPOSITORY, capture_output=True, text=True)
@@ -218,7 +220,7 @@ def test_a_translation_is_timed_with_and_without_its_footage(tmp_path: Path, cap
 def test_a_program_that_imports_vidgen_keeps_its_settings_and_all_its_bound_threads(imports):
     code = f"""
 import os, threading, {imports}
-from vidgen import runtime, system
+from vidgen.models import runtime; from vidgen import system
 before = torch.get_num_threads()
 runtime.Runtime.choose("cpu")
 assert torch.get_num_threads() == min(before, {cpus.available()})

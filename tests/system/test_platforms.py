@@ -13,14 +13,14 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from vidgen import cli, durable
-from vidgen.durable import locks
+from vidgen.app import cli
+from vidgen.app.studio.projects import Clip
 from vidgen.errors import OutputError
 from vidgen.inference.backends.choice import has_accelerator
-from vidgen.kernels import compiler, machine_code, openmp
 from vidgen.media.frames import open_sink
-from vidgen.studio.projects import Clip
-from vidgen.system import platforms
+from vidgen.models.kernels import compiler, machine_code, openmp
+from vidgen.system import durable, platforms
+from vidgen.system.durable import locks
 
 
 @pytest.mark.parametrize(

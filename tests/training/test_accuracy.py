@@ -3,7 +3,7 @@
 import pytest
 import torch
 
-from vidgen.networks.losses import accuracy
+from vidgen.models.networks.losses import accuracy
 from vidgen.training.accuracy import AccuracyMonitor
 
 

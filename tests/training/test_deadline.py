@@ -4,8 +4,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from vidgen import progress
 from vidgen.errors import ConfigError
+from vidgen.system import progress
 from vidgen.training import deadline, timing
 
 

@@ -7,12 +7,12 @@ import pytest
 
 import vidgen
 from tests.footage import BT2020, HLG, LAMP, lit, read_exr, shot, write_exr, write_pngs, write_video
-from vidgen import cli
-from vidgen.commands.export import export
-from vidgen.data.paired_clips import PairedClips
-from vidgen.data.sequences import find_sequences
-from vidgen.data.settings import DataSettings
+from vidgen.app import cli
+from vidgen.app.commands.export import export
 from vidgen.media.frames import open_source
+from vidgen.training.data.paired_clips import PairedClips
+from vidgen.training.data.sequences import find_sequences
+from vidgen.training.data.settings import DataSettings
 
 CLEAN = shot(8)
 SMALL = ["model.generator.channels=[16, 24]", "data.crop_width=32", "data.crop_height=32", "train.sample_every_steps=0"]

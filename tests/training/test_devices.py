@@ -12,17 +12,17 @@ from safetensors.torch import load_file
 import vidgen
 from flow.files import write_flow
 from tests import media_clips, simulated_gpu, tiny
-from tests.single_image.moving_scenes import waterfall
-from vidgen import cli
+from tests.animation.moving_scenes import waterfall
+from vidgen.animation.video_texture.training import CONFIGS as CLIP_CONFIGS
+from vidgen.app import cli
 from vidgen.data.street import Street
 from vidgen.media.images import read_image, write_png
-from vidgen.networks.compact import LabelWindow, default_blocks, default_widths
-from vidgen.networks.features import Vgg19Features
-from vidgen.runtime import Runtime, bf16_is_fast
-from vidgen.single_image.video_texture.training import CONFIGS as CLIP_CONFIGS
-from vidgen.vid2vid.blocks.anchor import Anchor
-from vidgen.vid2vid.generators.compact import ClipGenerator, PastRules
-from vidgen.vid2vid.recurrence import compose
+from vidgen.models.networks.compact import LabelWindow, default_blocks, default_widths
+from vidgen.models.networks.features import Vgg19Features
+from vidgen.models.runtime import Runtime, bf16_is_fast
+from vidgen.models.vid2vid.blocks.anchor import Anchor
+from vidgen.models.vid2vid.generators.compact import ClipGenerator, PastRules
+from vidgen.models.vid2vid.recurrence import compose
 
 pytestmark = pytest.mark.gpu
 
@@ -176,7 +176,7 @@ def test_the_included_street_draws_at_1024x512(device, precision):
     ("recipe", "method"), [("singan/small", "singan"), ("singan/fast", "fast"), ("consingan/animation", "consingan")]
 )
 def test_one_image_is_learned_sampled_and_animated(device, recipe, method, tmp_path, monkeypatch):
-    monkeypatch.setattr("vidgen.runtime.bf16_is_fast", lambda _: False)  # these commands have no --precision
+    monkeypatch.setattr("vidgen.models.runtime.bf16_is_fast", lambda _: False)  # these commands have no --precision
     image, run = "images/street/000.png", tmp_path / "run"
     sets = ["data.root=.", f"data.target={image}", "model.max_size=40", "train.stretch=1e-6"]
     assert vidgen.train(Path(recipe), run, sets=sets, device=device)["ended"] == "complete"
@@ -187,7 +187,7 @@ def test_one_image_is_learned_sampled_and_animated(device, recipe, method, tmp_p
 
 @pytest.mark.parametrize("method", ["fast", "singan"])
 def test_one_clip_is_learned_and_animated(device, method, tmp_path, monkeypatch):
-    monkeypatch.setattr("vidgen.runtime.bf16_is_fast", lambda _: False)
+    monkeypatch.setattr("vidgen.models.runtime.bf16_is_fast", lambda _: False)
     monkeypatch.setitem(CLIP_CONFIGS, method, CLIP_CONFIGS[method].model_copy(update={"channels": 4, "steps_per_scale": 2}))
     clip = media_clips.write_clip(tmp_path / "fall.mp4", list(waterfall(8)))
     options = vidgen.SingleImageOptions(method, model=tmp_path / "run", device=device)

@@ -11,9 +11,9 @@ import vidgen
 from tests import tiny
 from vidgen.errors import CheckpointError, ConfigError
 from vidgen.evaluation import evaluate
+from vidgen.models.weights.files import read_weights
 from vidgen.training.history import History, Line
 from vidgen.training.train import train
-from vidgen.weights.files import read_weights
 
 SETS = ("data.frames=0:7", "data.held_out=7:10", "train.checkpoint_every_steps=3", "train.sample_every_steps=0")
 

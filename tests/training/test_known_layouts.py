@@ -25,9 +25,9 @@ from tests.folder_layouts import (
     write_layout,
 )
 from tests.paired_scenes import gray
-from vidgen.data.survey import find_split, survey
 from vidgen.training import recipes
 from vidgen.training.plan import Request, final_recipe
+from vidgen.training.survey import find_split, survey
 from vidgen.training.train import _initial_model
 
 PINNED = Path(__file__).parents[1] / "fixtures/layouts.json"

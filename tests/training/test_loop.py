@@ -11,14 +11,14 @@ import torch
 from torch import Tensor, nn
 
 from vidgen.errors import ConfigError, TrainingError
-from vidgen.runtime import Runtime
+from vidgen.models.runtime import Runtime
+from vidgen.models.translators.base import Networks, Translator
+from vidgen.models.weights import checkpoints
+from vidgen.models.weights.checkpoints import Progress
+from vidgen.models.weights.files import pack
 from vidgen.training.loop import LoopSettings, StepRecord, Trainer
 from vidgen.training.muon import Muon
-from vidgen.translators.base import Networks, Translator
 from vidgen.types import Batch, Condition, Losses, OptimizerSettings, Output, Phase, Stage, Step
-from vidgen.weights import checkpoints
-from vidgen.weights.checkpoints import Progress
-from vidgen.weights.files import pack
 
 
 class Number(nn.Module):

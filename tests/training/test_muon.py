@@ -6,8 +6,8 @@ import pytest
 import torch
 from torch import Tensor, nn
 
+from vidgen.models.weights import checkpoints
 from vidgen.training.muon import MOMENTUM, STEP_SIZE, Muon, is_kernel, orthogonalized
-from vidgen.weights import checkpoints
 
 
 def _matrix(*shape: int) -> Tensor:

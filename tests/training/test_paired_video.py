@@ -9,13 +9,13 @@ import pytest
 
 import vidgen
 from tests.paired_scenes import panning, write_frames, write_pairs
-from vidgen import cli
-from vidgen.commands.export import export
+from vidgen.app import cli
+from vidgen.app.commands.export import export
 from vidgen.errors import ConfigError
 from vidgen.media.frames import open_source
 from vidgen.media.images import read_size
+from vidgen.models.vid2vid.generators import paired
 from vidgen.training import comparison
-from vidgen.vid2vid.generators import paired
 
 pytestmark = pytest.mark.long
 SMALL = ["model.generator.channels=[16, 24]", "data.crop_width=32", "data.crop_height=32", "train.sample_every_steps=0"]

@@ -9,14 +9,14 @@ import pytest
 
 import vidgen
 from tests.folder_layouts import COLOR, GRAY, OTHER, STILLS, THIRD, graded, of_several_sizes, write_layout
-from vidgen import cli
-from vidgen.config import dump
-from vidgen.data.survey import survey
+from vidgen.app import cli
+from vidgen.models.vid2vid.settings import Config
+from vidgen.models.vid2vid.settings.paired import PairedSettings
+from vidgen.system.config import dump
 from vidgen.training.plan import EarlierRun, InitialModel, Request, plan
 from vidgen.training.run import Folder
 from vidgen.training.settings import load_run_config
-from vidgen.vid2vid.settings import Config
-from vidgen.vid2vid.settings.paired import PairedSettings
+from vidgen.training.survey import survey
 
 SMALL = ["model.generator.channels=[16, 24]", "train.sample_every_steps=0"]
 UNNAMED = {"day/{}.png": COLOR, "night/{}.png": graded(COLOR)}

@@ -13,13 +13,13 @@ import pytest
 import torch
 
 import vidgen
-from vidgen.cli import main
+from vidgen.app.cli import main
 from vidgen.data.street import Street
 from vidgen.errors import InputError
 from vidgen.media.images import write_png
 from vidgen.media.label_names import nearest_classes
 from vidgen.media.labels import named
-from vidgen.networks.features import Vgg19Features
+from vidgen.models.networks.features import Vgg19Features
 from vidgen.nn import ClipDataset
 from vidgen.training.preflight import find_problems
 from vidgen.training.settings import load_run_config

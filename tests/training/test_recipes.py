@@ -10,19 +10,19 @@ import numpy as np
 import pytest
 
 from tests.media_clips import write_clip
-from vidgen.config import dump
-from vidgen.data.excerpts import excerpts, footage_of
-from vidgen.data.sequences import find_sequences, find_table
-from vidgen.data.survey import PhotosError
 from vidgen.errors import InputError
 from vidgen.media import images
 from vidgen.media.frames import open_sink
 from vidgen.media.labels import plain
 from vidgen.media.places import labels_beside, table_path
-from vidgen.scene.footage import Footage
+from vidgen.models.scene.footage import Footage
+from vidgen.system.config import dump
 from vidgen.training import recipes
+from vidgen.training.data.excerpts import excerpts, footage_of
+from vidgen.training.data.sequences import find_sequences, find_table
 from vidgen.training.recipes import choose, work_size
 from vidgen.training.settings import load_run_config
+from vidgen.training.survey import PhotosError
 from vidgen.training.train import train
 
 

@@ -23,14 +23,15 @@ import torch
 from tests import tiny
 from tests.conftest import REPOSITORY
 from tests.media_clips import FaultyOperations
-from vidgen import cli, durable
+from vidgen.app import cli
 from vidgen.errors import BusyError, CheckpointError, ConfigError, InputError, OutputError, TrainingError
-from vidgen.runtime import Runtime
+from vidgen.models.runtime import Runtime
+from vidgen.models.translators import available
+from vidgen.models.weights import checkpoints, files
+from vidgen.system import durable
 from vidgen.training import run, timing
 from vidgen.training import settings as run_settings
 from vidgen.training.train import train
-from vidgen.translators import available
-from vidgen.weights import checkpoints, files
 
 
 @pytest.fixture
@@ -627,7 +628,7 @@ def test_losses_that_stay_non_finite_stop_the_run_and_spare_the_checkpoint(
 ) -> None:
     folder = tmp_path / "run"
     train(config, folder, steps=3)
-    from vidgen.translators.vid2vid import Vid2Vid
+    from vidgen.models.translators.vid2vid import Vid2Vid
 
     original = Vid2Vid.losses
     monkeypatch.setattr(
@@ -863,7 +864,7 @@ def test_a_change_of_speed_does_not_change_the_time_left_of_a_limit(quick_config
 def test_several_processes_do_not_train_on_an_apple_gpu(quick_config, tmp_path, monkeypatch):
     monkeypatch.setattr(torch.cuda, "is_available", lambda: False)
     monkeypatch.setattr(torch.backends.mps, "is_available", lambda: True)
-    monkeypatch.setattr("vidgen.runtime.device_fault", lambda _: None)
+    monkeypatch.setattr("vidgen.models.runtime.device_fault", lambda _: None)
     with pytest.raises(ConfigError, match="several processes cannot train together"):
         train(quick_config, tmp_path / "run", sets=["train.batch_size=2"], devices=2, device="mps")
     assert Runtime.choose().device.type == "mps"

@@ -10,17 +10,18 @@ import torch
 
 import vidgen
 from tests.paired_scenes import panning, write_frames, write_pairs
-from vidgen import cli, nn
-from vidgen.commands.export import export
-from vidgen.data.paired_clips import PairedClips
-from vidgen.data.survey import survey
+from vidgen import nn
+from vidgen.app import cli
+from vidgen.app.commands.export import export
 from vidgen.errors import ConfigError, InputError
-from vidgen.imaging.conditions import resize_image
-from vidgen.imaging.pixels import to_pixels, to_tensor
 from vidgen.inference.live import Live
 from vidgen.media.cameras import LiveFrame
 from vidgen.media.frames import open_source
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.media.imaging.pixels import to_pixels, to_tensor
+from vidgen.training.data.paired_clips import PairedClips
 from vidgen.training.plan import Request, plan
+from vidgen.training.survey import survey
 from vidgen.types import Stage
 
 SMALL = ["model.generator.channels=[16, 16]", "data.crop_width=16", "data.crop_height=16", "train.sample_frames=2"]

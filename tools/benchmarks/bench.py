@@ -45,17 +45,17 @@ from rich.console import Console
 from rich.table import Column, Table
 from torch.utils.flop_counter import FlopCounterMode
 
-from vidgen.networks import label_convolution
-from vidgen.networks.encoding import encode, instance_edges
-from vidgen.runtime import Runtime
+from vidgen.models.networks import label_convolution
+from vidgen.models.networks.encoding import encode, instance_edges
+from vidgen.models.runtime import Runtime
+from vidgen.models.translators import pix2pixhd, singan, vid2vid
+from vidgen.models.translators.base import Translator
+from vidgen.models.translators.settings import DataFacts
+from vidgen.models.weights import pretrained
 from vidgen.system import cpus, tuning
 from vidgen.training.loop import LoopSettings, Trainer
 from vidgen.training.settings import load_run_config
-from vidgen.translators import pix2pixhd, singan, vid2vid
-from vidgen.translators.base import Translator
-from vidgen.translators.settings import DataFacts
 from vidgen.types import Batch, Condition, Stage
-from vidgen.weights import pretrained
 
 console = Console(stderr=True)
 
@@ -307,7 +307,7 @@ def bench_singan(repeats: int) -> list[dict[str, Any]]:
     "plain" follows the original's steps in float32 without autocast or channels_last: three updates of each network, a new
     cascade of the coarser scales for each. "steps kept" does the same in bf16 where it is safe. "fast" is what a budget trains.
     """
-    from vidgen.single_image.training import model_config
+    from vidgen.animation.training import model_config
 
     plain = Runtime(torch.device("cpu"), use_bf16=False)
     shipped = Runtime.choose("cpu")
@@ -381,10 +381,10 @@ BACKEND_CASES: dict[str, tuple[dict[str, Any], int, bool]] = {
 
 def bench_backends(repeats: int, only: str = "") -> list[dict[str, Any]]:
     """Milliseconds per frame and differences for every installed backend, each in its own process; see `vidgen bench`."""
-    from vidgen.commands.bench import bench
+    from vidgen.app.commands.bench import bench
     from vidgen.media.labels import plain
-    from vidgen.weights.files import pack
-    from vidgen.weights.model_file import ModelCard
+    from vidgen.models.weights.files import pack
+    from vidgen.models.weights.model_file import ModelCard
 
     rows = []
     with tempfile.TemporaryDirectory() as name:
@@ -433,9 +433,9 @@ def bench_memory(lengths: tuple[int, int] = (100, 10_000)) -> list[dict[str, Any
     from vidgen.inference.backends.graphs import ENGINES, engine_version
     from vidgen.inference.loading import prepare
     from vidgen.media.frames import open_sink
+    from vidgen.models.weights.files import pack
     from vidgen.training import run
     from vidgen.training import settings as run_settings
-    from vidgen.weights.files import pack
 
     rows = []
     with tempfile.TemporaryDirectory() as name:

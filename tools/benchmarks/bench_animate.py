@@ -47,16 +47,16 @@ import sway_scores
 from fluid_head import label, points
 from sway_scores import correlation, displacements, flow
 
-from vidgen.imaging.masks import distance_to
+from vidgen.animation import library
+from vidgen.animation.cinemagraph.grids import coordinates, grid_size, sampled
+from vidgen.animation.cinemagraph.regions import RegionKind
+from vidgen.animation.cinemagraph.rendering import motion_map, render_loop
+from vidgen.animation.cinemagraph.rigid import contrast
+from vidgen.animation.images import contact_sheet, read_image, resize_mask
+from vidgen.animation.options import SingleImageOptions
 from vidgen.media import images
 from vidgen.media.frames import open_source
-from vidgen.single_image import library
-from vidgen.single_image.cinemagraph.grids import coordinates, grid_size, sampled
-from vidgen.single_image.cinemagraph.regions import RegionKind
-from vidgen.single_image.cinemagraph.rendering import motion_map, render_loop
-from vidgen.single_image.cinemagraph.rigid import contrast
-from vidgen.single_image.images import contact_sheet, read_image, resize_mask
-from vidgen.single_image.options import SingleImageOptions
+from vidgen.media.imaging.masks import distance_to
 
 EVERYDAY = {
     "candle": "27,63 | 33,24 52,56 | 66,40 80,78",

@@ -33,14 +33,14 @@ import numpy as np
 from bench_animate import NUM_ALIGNMENTS, bend
 from sway_scores import flow
 
-from vidgen.imaging.masks import blurred, depth_inside
+from vidgen.animation.cinemagraph.contents import PhotoContents
+from vidgen.animation.cinemagraph.grids import coordinates, extent, sampled
+from vidgen.animation.cinemagraph.rendering import NUM_FRAMES, LoopRenderer
+from vidgen.animation.cinemagraph.rigid import straight_edges
+from vidgen.animation.cinemagraph.steering import Steering, steered_motion
+from vidgen.animation.images import InputImage, read_image, resize_mask
 from vidgen.media import images
-from vidgen.single_image.cinemagraph.contents import PhotoContents
-from vidgen.single_image.cinemagraph.grids import coordinates, extent, sampled
-from vidgen.single_image.cinemagraph.rendering import NUM_FRAMES, LoopRenderer
-from vidgen.single_image.cinemagraph.rigid import straight_edges
-from vidgen.single_image.cinemagraph.steering import Steering, steered_motion
-from vidgen.single_image.images import InputImage, read_image, resize_mask
+from vidgen.media.imaging.masks import blurred, depth_inside
 
 COLUMNS = ("moves", "parallax", "3 times", "lines", "face", "correlation", "CPU s")
 VISIBLE_PERCENT = 1.5

@@ -25,16 +25,16 @@ import numpy as np
 import torch
 
 import vidgen
-from vidgen.imaging.conditions import resize_image
-from vidgen.imaging.masks import blurred
-from vidgen.imaging.motion import fine_flow, warp
-from vidgen.imaging.pixels import to_tensor
+from vidgen.animation.clips import at_side
+from vidgen.animation.images import contact_sheet
 from vidgen.media import images
 from vidgen.media.frames import open_source
-from vidgen.networks import patches
-from vidgen.runtime import limit_threads
-from vidgen.single_image.clips import at_side
-from vidgen.single_image.images import contact_sheet
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.media.imaging.masks import blurred
+from vidgen.media.imaging.motion import fine_flow, warp
+from vidgen.media.imaging.pixels import to_tensor
+from vidgen.models.networks import patches
+from vidgen.models.runtime import limit_threads
 from vidgen.system.heap import keep_freed_memory
 
 Row = dict[str, str | float]

@@ -16,10 +16,10 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from vidgen.commands.deflicker import Deflicker
-from vidgen.commands.functions import call
-from vidgen.imaging.motion import reduced
+from vidgen.app.commands.deflicker import Deflicker
+from vidgen.app.commands.functions import call
 from vidgen.media.frames import open_sink, open_source
+from vidgen.media.imaging.motion import reduced
 
 HEIGHT, NUM_FRAMES = 240, 75
 SHIFT, SIMILAR, FLICKER = 45.0, 12.0, 2.0

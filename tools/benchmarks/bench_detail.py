@@ -31,10 +31,10 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 from tools.benchmarks.bench_paired import train_for, write_sheet
 from tools.benchmarks.paired_tasks import score, write_frames
 from vidgen.evaluation.look import look_distance, look_tokens
-from vidgen.imaging.conditions import resize_image
 from vidgen.inference.model import Model
 from vidgen.media.frames import open_source
 from vidgen.media.images import read_image
+from vidgen.media.imaging.conditions import resize_image
 
 UPSCALE, LARGE_SIZE, SMALL_SIZE = 4, (480, 848), (120, 212)
 TRAINING_CLIPS, NUM_TRAINING_FRAMES = ("camel", "drift-straight", "horsejump-high"), 48

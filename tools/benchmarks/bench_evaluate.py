@@ -41,12 +41,12 @@ from rich.table import Table
 from flow.engines import create_engine
 from vidgen.data.street import Street
 from vidgen.evaluation.measure import evaluate
+from vidgen.evaluation.metrics import quality, temporal
 from vidgen.media.frames import open_sink
 from vidgen.media.images import read_image
-from vidgen.metrics import quality, temporal
-from vidgen.metrics.features import feature_distance, unit_features
+from vidgen.models.networks.feature_distance import feature_distance, unit_features
+from vidgen.models.weights.pretrained import load as load_pretrained
 from vidgen.types import Pretrained
-from vidgen.weights.pretrained import load as load_pretrained
 
 KEYS = ("warp_error@1", "warp_error_target@1", "tof", "psnr", "ssim", "feature_distance")
 MEMORY_FRAMES = (60, 480)

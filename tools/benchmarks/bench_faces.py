@@ -22,7 +22,7 @@ from street_scores import DETECTOR_ROWS, detect
 import vidgen
 from vidgen.media.frames import open_source
 from vidgen.media.paths import split_cut
-from vidgen.weights import hub
+from vidgen.models.weights import hub
 
 STRIDE = 5
 """DETR sees one in so many frames."""

@@ -21,16 +21,16 @@ import torch
 from brushwork import painted
 
 import vidgen
-from vidgen.imaging.conditions import resize_image
-from vidgen.imaging.masks import overlap
-from vidgen.imaging.pixels import to_tensor
+from vidgen.editing.stylization.look import learned_look
 from vidgen.media import images, labels
 from vidgen.media.frames import open_source
-from vidgen.networks.feature_maps import FEATURE_MAPS, NETWORK_VARIABLE
-from vidgen.stylization.look import learned_look
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.media.imaging.masks import overlap
+from vidgen.media.imaging.pixels import to_tensor
+from vidgen.models.networks.feature_maps import FEATURE_MAPS, NETWORK_VARIABLE
+from vidgen.models.weights import hub
 from vidgen.system import heap
 from vidgen.training.train import train
-from vidgen.weights import hub
 
 IMAGES = "images/0016E5"
 LABELS = "labels/0016E5"

@@ -21,14 +21,14 @@ import numpy as np
 
 import vidgen
 from flow.engines import Dis
-from vidgen import translators
 from vidgen.data.street import Street, write_clip
 from vidgen.media import labels
-from vidgen.runtime import limit_threads
+from vidgen.models import translators
+from vidgen.models.runtime import limit_threads
+from vidgen.models.weights.files import pack
+from vidgen.models.weights.model_file import ModelCard
 from vidgen.system import heap
 from vidgen.training.recorder import Recorder
-from vidgen.weights.files import pack
-from vidgen.weights.model_file import ModelCard
 
 
 def never(*_: object, **__: object) -> bool:

@@ -21,14 +21,14 @@ import cv2
 import numpy as np
 from bench_tracking import METHODS, tracking_table
 
-from vidgen.imaging.interpolation import interpolated
-from vidgen.imaging.masks import grown
-from vidgen.imaging.motion import fine_flow
 from vidgen.media.frames import open_source
-from vidgen.runtime import limit_threads
-from vidgen.scene.edits import Edit, Maps, ObjectEdit
-from vidgen.scene.renderer import Renderer
-from vidgen.scene.store import Scene
+from vidgen.media.imaging.interpolation import interpolated
+from vidgen.media.imaging.masks import grown
+from vidgen.media.imaging.motion import fine_flow
+from vidgen.models.runtime import limit_threads
+from vidgen.models.scene.edits import Edit, Maps, ObjectEdit
+from vidgen.models.scene.renderer import Renderer
+from vidgen.models.scene.store import Scene
 from vidgen.system.heap import keep_freed_memory
 
 NUM_FRAMES, SHIFT, WIDENING = 40, 230, 3

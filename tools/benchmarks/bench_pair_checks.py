@@ -24,14 +24,14 @@ import cv2
 import numpy as np
 from paired_tasks import SIZE, compressed, dark_and_noisy, gray
 
-from vidgen.data.sequences import Sequence
-from vidgen.data.survey import survey
-from vidgen.data.survey.pair_checks import check_pairs
-from vidgen.data.survey.scenes import show_same_scene
-from vidgen.imaging.conditions import resize_image
 from vidgen.media.frames import open_source
 from vidgen.media.images import write_png
+from vidgen.media.imaging.conditions import resize_image
 from vidgen.media.sources import ArraySource
+from vidgen.training.data.sequences import Sequence
+from vidgen.training.survey import survey
+from vidgen.training.survey.pair_checks import check_pairs
+from vidgen.training.survey.scenes import show_same_scene
 
 NUM_FRAMES, NUM_SPARE_FRAMES = 24, 12
 _NUM_FILES, _NUM_SHOT_FRAMES = 50, 4

@@ -23,11 +23,11 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from tools.benchmarks import plain_unet
 from tools.benchmarks.paired_tasks import CLIPS, LARGE_SIZE, SIZE, TASKS, Scores, read_frames, score, write_frames, write_task
-from vidgen.deflickering.clips import deflicker
-from vidgen.imaging.panels import add_caption, grid
+from vidgen.editing.deflickering.clips import deflicker
 from vidgen.inference.model import Model
 from vidgen.media.frames import open_source
 from vidgen.media.images import write_png
+from vidgen.media.imaging.panels import add_caption, grid
 from vidgen.system import heap
 
 _SHOWN_FRAMES, _SHOWN_SIDE = slice(12, 20), 240

@@ -26,9 +26,9 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from tools.benchmarks import plain_unet
 from tools.benchmarks.bench_street_hd import timed_translation
-from vidgen.imaging.conditions import resize_image
 from vidgen.inference.model import Model
 from vidgen.media.frames import open_sink, open_source
+from vidgen.media.imaging.conditions import resize_image
 from vidgen.system import heap
 
 _SIZE, _FRAME_RATE = (540, 960), 24

@@ -16,7 +16,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from vidgen import cli
+from vidgen.app import cli
 
 
 def main() -> None:

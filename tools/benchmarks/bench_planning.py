@@ -27,15 +27,15 @@ from street_drives import DRIVES
 from street_tracks import FIRST_FRAME, NUM_FRAMES
 
 from vidgen.data.drives import TABLE, DriveFrame
-from vidgen.imaging.conditions import resize_labels
-from vidgen.inference.street.model import LOOK_AHEAD_SECONDS
-from vidgen.streets.coordinates import grid
+from vidgen.media.geometry.coordinates import grid
+from vidgen.media.geometry.pinhole import rotation_by
+from vidgen.media.imaging.conditions import resize_labels
+from vidgen.media.label_roles import is_kind_of
 from vidgen.streets.library import fleet
-from vidgen.streets.planning.pinhole import rotation_by
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.planning.planner import Planner
 from vidgen.streets.planning.world.view import FAR_M
-from vidgen.streets.roles import is_kind_of
+from vidgen.streets.translation.model import LOOK_AHEAD_SECONDS
 
 WIDTH_PX = 512
 FILMED_FPS = 17

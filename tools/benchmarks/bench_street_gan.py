@@ -28,12 +28,12 @@ import vidgen
 from flow.files import read_flow
 from vidgen.data import drives as generated
 from vidgen.evaluation.look import graded_look_tokens, look_distance, look_tokens
-from vidgen.imaging.conditions import middle_of_aspect, resize_image, resize_labels
-from vidgen.imaging.motion import warp
 from vidgen.media import images, labels
 from vidgen.media.frames import open_source
+from vidgen.media.imaging.conditions import middle_of_aspect, resize_image, resize_labels
+from vidgen.media.imaging.motion import warp
+from vidgen.media.label_roles import is_kind_of
 from vidgen.media.sampling import spread_over
-from vidgen.streets.roles import is_kind_of
 
 SIZE = (256, 512)
 FOLLOWED = {"road": "road", "houses": "building"}

@@ -21,7 +21,7 @@ from bench_streets import show
 from torch import Tensor
 
 import vidgen
-from vidgen.vid2vid.blocks.ego_flow import EgoFlowBranch
+from vidgen.models.vid2vid.blocks.ego_flow import EgoFlowBranch
 
 RECIPE = Path(__file__).parents[2] / "configs/vid2vid/street_gan.yaml"
 SCHEDULE = {

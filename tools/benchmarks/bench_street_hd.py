@@ -51,18 +51,18 @@ import vidgen
 from vidgen.data import drives as generated
 from vidgen.data.rendered.shots import GeneratedShot
 from vidgen.evaluation.look import look_tokens
-from vidgen.imaging.conditions import resize_labels
+from vidgen.evaluation.metrics.identity import patch_features
+from vidgen.evaluation.metrics.transients import TransientContent, transient_content
 from vidgen.media import images
+from vidgen.media.imaging.conditions import resize_labels
 from vidgen.media.label_names import nearest_classes
 from vidgen.media.label_recognition import LabelReader
-from vidgen.metrics.identity import patch_features
-from vidgen.metrics.transients import TransientContent, transient_content
-from vidgen.vid2vid.generators.street_hd import grids, steps
-from vidgen.vid2vid.generators.street_hd.catalog import CROP, CROP_SIZE, Family
-from vidgen.vid2vid.generators.street_hd.foreground import objects_of
-from vidgen.vid2vid.generators.street_hd.geometry import families_of
-from vidgen.vid2vid.generators.street_hd.model import StreetHdModel
-from vidgen.weights import hub
+from vidgen.models.vid2vid.generators.street_hd import grids, steps
+from vidgen.models.vid2vid.generators.street_hd.catalog import CROP, CROP_SIZE, Family
+from vidgen.models.vid2vid.generators.street_hd.foreground import objects_of
+from vidgen.models.vid2vid.generators.street_hd.geometry import families_of
+from vidgen.models.vid2vid.generators.street_hd.model import StreetHdModel
+from vidgen.models.weights import hub
 
 PARTS = ("real", "lasting", "mask", "generated", "cars", "minute", "speed")
 SIZE, FPS = (512, 1024), 17.0

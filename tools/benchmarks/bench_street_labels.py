@@ -24,15 +24,15 @@ import cv2
 import numpy as np
 import torch
 
-from vidgen.imaging.areas import box_of
-from vidgen.imaging.masks import overlap
-from vidgen.imaging.motion import flow_both_ways, warp
 from vidgen.labeling.street import TABLE, StreetLabeler, StreetLabels, find_fixed
 from vidgen.labeling.street.classes import FAMILIES, KNOWN, LANE_MARKING, ROAD
 from vidgen.labeling.street.drives import NUM_STILLS
 from vidgen.labeling.street.motion import View
 from vidgen.labeling.street.network import HEAD_FILE, Backbones, StreetHead, StreetNetwork
 from vidgen.media.frames import open_source
+from vidgen.media.imaging.areas import box_of
+from vidgen.media.imaging.masks import overlap
+from vidgen.media.imaging.motion import flow_both_ways, warp
 from vidgen.system import heap
 
 NO_OBJECT = 255

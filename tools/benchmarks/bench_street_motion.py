@@ -37,12 +37,12 @@ from street_drives import DRIVES
 
 import vidgen
 from vidgen.data.drives import TABLE, Drive
-from vidgen.imaging.conditions import resize_image, resize_labels
-from vidgen.inference.street.model import LOOK_AHEAD_SECONDS
+from vidgen.media.imaging.conditions import resize_image, resize_labels
 from vidgen.media.label_names import nearest_classes
+from vidgen.media.label_roles import NO_CLASS
 from vidgen.streets.canvas import Canvas, PaintedCanvas
 from vidgen.streets.library import Library
-from vidgen.streets.roles import NO_CLASS
+from vidgen.streets.translation.model import LOOK_AHEAD_SECONDS
 
 GENERATED = ("town", "bends, left-hand", "wide lens")
 NUM_FRAMES = 40

@@ -33,13 +33,13 @@ from street_scores import ABOVE_THE_HOOD, Measured, motion_scores, objects_found
 
 import vidgen
 from vidgen.evaluation.look import graded_look_tokens, grading_curves, look_distance, look_tokens
-from vidgen.imaging.masks import overlap
 from vidgen.media import images, labels
 from vidgen.media.frames import open_source
+from vidgen.media.imaging.masks import overlap
 from vidgen.media.label_recognition import LabelReader
+from vidgen.media.label_roles import is_kind_of
 from vidgen.media.sampling import spread_over
-from vidgen.streets.roles import is_kind_of
-from vidgen.vid2vid.generators.enhancer import Enhancer
+from vidgen.models.vid2vid.generators.enhancer import Enhancer
 
 MAX_FRAMES = 60
 SCORES = ("motion", "road", "look", "similarity", "objects", "consistency")
@@ -55,12 +55,12 @@ def _without(part: str, replacement: object) -> Callable[[], AbstractContextMana
 
 
 ABLATIONS = {
-    "no generator": _without("vidgen.inference.street.session.StreetSession._generated", lambda _, painting: painting.image),
-    "no textures": _without("vidgen.vid2vid.generators.enhancer._TEXTURE_CONTRAST", 0.0),
-    "no learned flow": _without("vidgen.vid2vid.blocks.flow_head.FlowHead.forward", lambda _, now, before: 0 * now[:, :2]),
-    "no mask": _without("vidgen.vid2vid.generators.enhancer.occlusion_mask", lambda logit, *_: torch.ones_like(logit)),
-    "no instances": _without("vidgen.inference.street.session.StreetSession._instances_of", lambda *_: None),
-    "no camera": _without("vidgen.streets.planning.odometry.Odometry.fit", lambda _, match, last: last),
+    "no generator": _without("vidgen.streets.translation.session.StreetSession._generated", lambda _, painting: painting.image),
+    "no textures": _without("vidgen.models.vid2vid.generators.enhancer._TEXTURE_CONTRAST", 0.0),
+    "no learned flow": _without("vidgen.models.vid2vid.blocks.flow_head.FlowHead.forward", lambda _, now, before: 0 * now[:, :2]),
+    "no mask": _without("vidgen.models.vid2vid.generators.enhancer.occlusion_mask", lambda logit, *_: torch.ones_like(logit)),
+    "no instances": _without("vidgen.streets.translation.session.StreetSession._instances_of", lambda *_: None),
+    "no camera": _without("vidgen.media.geometry.odometry.Odometry.fit", lambda _, match, last: last),
     "no shading": _without("vidgen.streets.drawing.painter.cast_shadows", lambda *_: None),
 }
 SKIPPED_IF_PLAIN = ("no textures", "no learned flow")

@@ -25,10 +25,10 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 from tools.benchmarks.bench_keyframes import timed_keyframes
 from tools.benchmarks.brushwork import painted
 from tools.benchmarks.paired_tasks import matched_flow, read_davis, read_frames, write_frames
-from vidgen.imaging import motion
-from vidgen.imaging.conditions import resize_image
-from vidgen.imaging.panels import add_caption, grid
 from vidgen.media.images import read_image, write_png
+from vidgen.media.imaging import motion
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.media.imaging.panels import add_caption, grid
 
 LYNX = "lynx"
 TUNING_CLIPS, JUDGED_CLIPS = ("cows", "kite-surf", LYNX), ("camel", "dog")

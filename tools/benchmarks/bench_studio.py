@@ -101,8 +101,8 @@ def studio(model: Path | None) -> Iterator[str]:
 
 def measure_project(folder: Path) -> None:
     """Print the CPU seconds of each request that a user waits for."""
-    from vidgen.pages.server import Server
-    from vidgen.studio.app import create_app
+    from vidgen.app.pages.server import Server
+    from vidgen.app.studio.app import create_app
 
     def moved(dx: int) -> dict[str, object]:
         return {"objects": [{"classes": [1], "move": [{"frame": 0, "values": [dx, 0]}]}]}
@@ -125,8 +125,8 @@ def measure_project(folder: Path) -> None:
 
 def measure_street() -> None:
     """Print the CPU seconds from the click on the street example to its first frames."""
-    from vidgen.pages.server import Server
-    from vidgen.studio.app import create_app
+    from vidgen.app.pages.server import Server
+    from vidgen.app.studio.app import create_app
 
     with tempfile.TemporaryDirectory() as folder, Server(create_app(Path(folder)), "127.0.0.1", 0) as server:
 

@@ -23,15 +23,15 @@ import cv2
 import numpy as np
 
 import vidgen
-from vidgen.imaging.masks import depth_inside, overlap
 from vidgen.labeling import tracking
 from vidgen.labeling.tracking import sigmoid
 from vidgen.media.frames import open_source
-from vidgen.scene.edits import Maps, Selection
-from vidgen.scene.plate import Plate
-from vidgen.scene.store import Scene
-from vidgen.weights import hub
-from vidgen.weights.sam import MAX_POINTERS, Memory, Sam
+from vidgen.media.imaging.masks import depth_inside, overlap
+from vidgen.models.scene.edits import Maps, Selection
+from vidgen.models.scene.plate import Plate
+from vidgen.models.scene.store import Scene
+from vidgen.models.weights import hub
+from vidgen.models.weights.sam import MAX_POINTERS, Memory, Sam
 
 METHODS = ("word", "mask", "box", "click", "every-frame", "head", "sam-alone")
 WORDS = {

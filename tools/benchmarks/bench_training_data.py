@@ -31,12 +31,11 @@ from torchvision import ops
 from vehicle_detector import NUM_COARSE, NUM_FINE, SIZE, Detector, Example, Whitening
 
 import vidgen
-from vidgen import durable
-from vidgen.imaging.conditions import resize_image
 from vidgen.labeling.street import StreetLabeler, StreetLabels
 from vidgen.media import images
-from vidgen.street_photos import StreetPhoto
-from vidgen.system import tuning
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.streets.photos import StreetPhoto
+from vidgen.system import durable, tuning
 
 VEHICLES = (1, 2, 6)
 """The classes bus, car and truck count as one."""

@@ -26,15 +26,15 @@ from torch.nn import functional as F
 
 import vidgen
 from flow.files import read_flow
-from vidgen.imaging.conditions import resize_image, resize_labels
-from vidgen.imaging.motion import warp
-from vidgen.imaging.panels import add_caption, grid
-from vidgen.imaging.pixels import to_tensor
-from vidgen.imaging.weather import KINDS
 from vidgen.inference.model import Inputs, Model
 from vidgen.media import images, labels
+from vidgen.media.imaging.conditions import resize_image, resize_labels
+from vidgen.media.imaging.motion import warp
+from vidgen.media.imaging.panels import add_caption, grid
+from vidgen.media.imaging.pixels import to_tensor
+from vidgen.media.imaging.weather import KINDS
 from vidgen.media.label_names import nearest_classes
-from vidgen.weights import hub
+from vidgen.models.weights import hub
 
 WEATHERS, LIGHTS = (None, *KINDS), (None, "night")
 COSMOS = {"sun": "morning", "fog": "fog", "snow": "snow", "plain, night": "night"}

@@ -19,8 +19,8 @@ import numpy as np
 from PIL import Image
 
 from vidgen.errors import VidgenError
-from vidgen.imaging.motion import fine_flow
 from vidgen.media.frames import open_sink, open_source
+from vidgen.media.imaging.motion import fine_flow
 
 Frames = np.ndarray
 """uint8 [T,H,W,3]."""

@@ -19,13 +19,13 @@ import torch
 from rich.console import Console
 from rich.table import Table
 
-from vidgen import durable
-from vidgen.data.augment import deform
-from vidgen.imaging import conditions
+from vidgen.evaluation.metrics.distribution import PatchSample
+from vidgen.evaluation.metrics.quality import ssim
 from vidgen.inference.model import Model, Options
 from vidgen.media.images import read_image, read_labels, write_png
-from vidgen.metrics.distribution import PatchSample
-from vidgen.metrics.quality import ssim
+from vidgen.media.imaging import conditions
+from vidgen.system import durable
+from vidgen.training.data.augment import deform
 from vidgen.training.train import train
 
 RUNS = {"without": "data.augment.thin_plate=0", "with": "data.augment.thin_plate=0.99"}

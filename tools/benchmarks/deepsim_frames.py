@@ -23,16 +23,16 @@ import numpy as np
 from rich.console import Console
 from rich.table import Table
 
-from vidgen import durable
 from vidgen.evaluation.measure import evaluate
+from vidgen.evaluation.metrics.learned import single_image_distance
 from vidgen.evaluation.networks import WeightsFile, load_networks
-from vidgen.imaging import conditions
 from vidgen.inference.model import Model
 from vidgen.media import labels
 from vidgen.media.frames import open_source
 from vidgen.media.images import read_image, write_png
+from vidgen.media.imaging import conditions
 from vidgen.media.labels import LabelTable
-from vidgen.metrics.learned import single_image_distance
+from vidgen.system import durable
 from vidgen.training.train import train
 
 PRIMITIVES = ("labels", "edges", "both")

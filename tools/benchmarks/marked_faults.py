@@ -28,10 +28,10 @@ import cv2
 import numpy as np
 from PIL import Image
 
+from vidgen.app.pages.findings import cut_out
 from vidgen.evaluation import Report, evaluate
 from vidgen.evaluation.report import Finding
 from vidgen.media.frames import open_source
-from vidgen.pages.findings import cut_out
 
 MARKS = Path(__file__).with_suffix(".csv")
 LOCAL_KINDS = {"melting", "morphing", "popping"}

@@ -10,8 +10,8 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import Component
-from vidgen.imaging.motion import warp
+from vidgen.media.imaging.masks import Component
+from vidgen.media.imaging.motion import warp
 from vidgen.streets.canvas import PaintedCanvas
 from vidgen.streets.drawing.geometry import MAX_DISTANCE_M
 from vidgen.streets.library import Library

@@ -21,11 +21,11 @@ import av
 import cv2
 import numpy as np
 
-from vidgen.data.settings import Size
-from vidgen.imaging import motion
-from vidgen.imaging.conditions import resize_image
 from vidgen.media.frames import open_source
 from vidgen.media.images import write_png
+from vidgen.media.imaging import motion
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.types import Size
 
 SIZE, LARGE_SIZE = (240, 432), (480, 848)
 """(height, width). The large one is about that of the DAVIS clips, in multiples of 8 for the plain U-Net."""

@@ -10,7 +10,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from vidgen.imaging.pixels import normalize, quantize
+from vidgen.media.imaging.pixels import normalize, quantize
 
 _WIDTHS = (24, 48, 96)
 _BATCH_SIZE, _CROP = 4, 64

@@ -9,12 +9,12 @@ from dataclasses import dataclass, field
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import Component, overlap
+from vidgen.media.imaging.masks import Component, overlap
+from vidgen.media.label_roles import Role, is_kind_of, where_class, where_role
 from vidgen.streets.drawing.geometry import MAX_DISTANCE_M, SceneryGeometry
 from vidgen.streets.planning.plan import Figure, Plan
 from vidgen.streets.planning.world.sight import Legend
 from vidgen.streets.planning.world.view import above
-from vidgen.streets.roles import Role, is_kind_of, where_class, where_role
 
 STRIDE = 3
 """The scenery is compared in every so many frames."""

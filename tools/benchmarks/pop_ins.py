@@ -9,8 +9,8 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from vidgen.imaging.motion import fine_flow
 from vidgen.media.frames import open_source
+from vidgen.media.imaging.motion import fine_flow
 
 AREA = 0.01
 """The share of the frame that an object covers."""

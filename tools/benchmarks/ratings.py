@@ -11,10 +11,10 @@ import cv2
 import numpy as np
 import torch
 
-from vidgen.imaging.pixels import to_tensor
+from vidgen.evaluation.metrics.perception import ranks
 from vidgen.media.frames import open_source
-from vidgen.metrics.perception import ranks
-from vidgen.weights import hub
+from vidgen.media.imaging.pixels import to_tensor
+from vidgen.models.weights import hub
 
 REAL = "gt"
 """The model of filmed clips."""

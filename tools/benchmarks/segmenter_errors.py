@@ -12,9 +12,9 @@ import cv2
 import numpy as np
 
 from vidgen.data.drives import TABLE, DriveFrame
-from vidgen.imaging.masks import nearest_filled
-from vidgen.streets.planning.clock import retention
-from vidgen.streets.roles import OBJECTS, Role, roles_of
+from vidgen.media.geometry.clock import retention
+from vidgen.media.imaging.masks import nearest_filled
+from vidgen.media.label_roles import OBJECTS, Role, roles_of
 
 CONFUSIONS = {
     "car": "truck",

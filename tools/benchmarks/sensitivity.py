@@ -32,13 +32,13 @@ from ratings import REAL, RatedClip, agreement, plain_scores, read_ratings
 from rich.console import Console
 from rich.progress import track
 
-from vidgen import durable
+from vidgen.app.pages.players import even_size, fit
 from vidgen.errors import InputError, VidgenError
 from vidgen.evaluation import Report, evaluate
+from vidgen.evaluation.metrics.perception import ranks
 from vidgen.evaluation.standings import MIN_DIFFERENCE
 from vidgen.media.frames import list_sources, open_sink, open_source
-from vidgen.metrics.perception import ranks
-from vidgen.pages.players import even_size, fit
+from vidgen.system import durable
 
 RATE = 25
 HALVES = {

@@ -18,13 +18,13 @@ from typing import Any
 
 import torch
 
-from vidgen import durable
-from vidgen.commands import images as image_commands
+from vidgen.animation.images import contact_sheet
+from vidgen.app.commands import images as image_commands
 from vidgen.errors import VidgenError
-from vidgen.imaging.conditions import resize_image
 from vidgen.media import images
 from vidgen.media.frames import open_source
-from vidgen.single_image.images import contact_sheet
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.system import durable
 
 ASPECTS = {"as it is": None, "wide": "2:1", "tall": "2:3"}
 TABLE_IMAGES = ("balloons", "birds")

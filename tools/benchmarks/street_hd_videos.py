@@ -16,8 +16,8 @@ import numpy as np
 
 import vidgen
 from vidgen.media import labels
-from vidgen.vid2vid.generators.street_hd import foreground
-from vidgen.vid2vid.generators.street_hd.catalog import FOCAL_LENGTH
+from vidgen.models.vid2vid.generators.street_hd import foreground
+from vidgen.models.vid2vid.generators.street_hd.catalog import FOCAL_LENGTH
 
 _LAST_CITYSCAPES_ID = 34
 

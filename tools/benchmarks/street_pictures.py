@@ -19,13 +19,13 @@ from bench_streets import drives_in
 from street_scores import Measured
 
 import vidgen
-from vidgen.imaging.masks import grown
-from vidgen.imaging.motion import warp
 from vidgen.inference.model import Options
-from vidgen.inference.street.stream import StreetFrame
 from vidgen.media import images, labels
+from vidgen.media.imaging.masks import grown
+from vidgen.media.imaging.motion import warp
+from vidgen.media.label_roles import Role
 from vidgen.streets.drawing.overview import map_from_above
-from vidgen.streets.roles import Role
+from vidgen.streets.translation.stream import StreetFrame
 from vidgen.types import SurfaceKind
 
 CROP_PX = 128

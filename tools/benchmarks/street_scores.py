@@ -13,12 +13,12 @@ import numpy as np
 import torch
 
 import vidgen
-from vidgen.imaging.association import box_overlaps
-from vidgen.imaging.conditions import resize_image, resize_labels
-from vidgen.imaging.pixels import to_tensor
-from vidgen.imaging.sharpness import fine_contrast
+from vidgen.media.imaging.association import box_overlaps
+from vidgen.media.imaging.conditions import resize_image, resize_labels
+from vidgen.media.imaging.pixels import to_tensor
+from vidgen.media.imaging.sharpness import fine_contrast
 from vidgen.media.label_names import nearest_classes
-from vidgen.weights import hub
+from vidgen.models.weights import hub
 
 FOLLOWING = ("road", "sidewalk", "building")
 MOTION_ROWS = 352

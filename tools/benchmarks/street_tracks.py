@@ -21,15 +21,15 @@ from street_drives import DRIVES, TOWN
 
 import vidgen
 from vidgen.data.drives import TABLE, DriveFrame
-from vidgen.imaging.conditions import resize_labels
 from vidgen.media import images
+from vidgen.media.imaging.conditions import resize_labels
 from vidgen.media.label_names import nearest_classes
 from vidgen.media.label_recognition import LabelReader
+from vidgen.media.label_roles import NO_CLASS
 from vidgen.streets.canvas import Canvas, PaintedCanvas
 from vidgen.streets.library import fleet
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.planning.planner import Planner
-from vidgen.streets.roles import NO_CLASS
 
 VEHICLES = ("car", "truck", "bus")
 FIRST_FRAME = 135

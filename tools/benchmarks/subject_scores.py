@@ -24,15 +24,15 @@ import cv2
 import numpy as np
 from sway_scores import flow, most_different
 
+from vidgen.animation.cinemagraph.contents import PhotoContents
+from vidgen.animation.cinemagraph.grids import coordinates
+from vidgen.animation.cinemagraph.rendering import render_loop
+from vidgen.animation.cinemagraph.rigid import contrast
+from vidgen.animation.cinemagraph.steering import Steering, steered_motion
+from vidgen.animation.images import read_image, resize_mask
 from vidgen.errors import ConfigError, InputError
-from vidgen.imaging.motion import stays_inside, warp
 from vidgen.media import images
-from vidgen.single_image.cinemagraph.contents import PhotoContents
-from vidgen.single_image.cinemagraph.grids import coordinates
-from vidgen.single_image.cinemagraph.rendering import render_loop
-from vidgen.single_image.cinemagraph.rigid import contrast
-from vidgen.single_image.cinemagraph.steering import Steering, steered_motion
-from vidgen.single_image.images import read_image, resize_mask
+from vidgen.media.imaging.motion import stays_inside, warp
 
 SUBJECTS = {
     "airliner": ("arrow", 35, 55, 55, 59),

@@ -12,11 +12,11 @@ import numpy as np
 import vidgen
 from vidgen.data.drives import TABLE, Drive
 from vidgen.media.label_names import nearest_classes
+from vidgen.media.label_roles import NO_CLASS
 from vidgen.streets.canvas import Canvas, StreetMaps
 from vidgen.streets.drawing.bodywork import _CAR_PAINTS
 from vidgen.streets.library import fleet
 from vidgen.streets.planning.plan import Vehicle
-from vidgen.streets.roles import NO_CLASS
 
 RATE = 15
 NUM_FRAMES = 36

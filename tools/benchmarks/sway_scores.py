@@ -14,9 +14,9 @@ sys.path.append(str(Path(__file__).resolve().parents[1] / "building"))
 
 from fluid_head import points
 
-from vidgen.imaging.motion import fine_flow
-from vidgen.single_image.cinemagraph.grids import coordinates, grid_size
-from vidgen.single_image.images import contact_sheet, resize_mask
+from vidgen.animation.cinemagraph.grids import coordinates, grid_size
+from vidgen.animation.images import contact_sheet, resize_mask
+from vidgen.media.imaging.motion import fine_flow
 
 NAMES = (
     "candle carnations cat catkins cherry_blossom dandelion glove hat ivy lanterns laundry lotus paper sunflower telephone tree "

@@ -22,8 +22,8 @@ from torch.nn import functional as F
 from torch.optim import swa_utils
 from torchvision import ops
 
-from vidgen.imaging.pixels import to_tensor
-from vidgen.weights import hub
+from vidgen.media.imaging.pixels import to_tensor
+from vidgen.models.weights import hub
 
 SIZE = (352, 640)
 CELL_PX = 8

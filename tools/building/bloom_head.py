@@ -1,6 +1,6 @@
 """Train the head with which `vidgen animate` tells blooms and near leaves from trees, lawns and everything else.
 
-    python tools/building/bloom_head.py FLOWERS PHOTOS CACHE -o vidgen/single_image/cinemagraph/blooms.safetensors
+    python tools/building/bloom_head.py FLOWERS PHOTOS CACHE -o vidgen/animation/cinemagraph/blooms.safetensors
 
 FLOWERS has a folder of close-ups for each species, and PHOTOS is the folder of fluid_head.py. The close-ups are model-labelled:
 among the plants that the first head sees, a bloom is salient and not green, and leaves are green. CACHE keeps features.
@@ -18,9 +18,9 @@ import safetensors.torch
 import torch
 from torch.nn import functional as F
 
-from vidgen.imaging.conditions import resize_image
+from vidgen.animation.cinemagraph import head
 from vidgen.media import images
-from vidgen.single_image.cinemagraph import head
+from vidgen.media.imaging.conditions import resize_image
 
 OTHER, BLOOM, LEAF = (head.PLANT_PARTS.index(name) for name in ("other", "bloom", "leaf"))
 UNKNOWN = -1

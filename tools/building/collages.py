@@ -13,9 +13,9 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from vidgen import durable
 from vidgen.media.images import is_image, read_image, write_png
 from vidgen.media.labels import LabelTable
+from vidgen.system import durable
 
 WIDTH, HEIGHT, NUM_FRAMES, NUM_CLASSES = 256, 144, 10, 32
 

@@ -1,6 +1,6 @@
 """Train the heads with which `vidgen animate` estimates depth, and finds cups, bowls and pots.
 
-    python tools/building/depth_head.py FLOWERS PHOTOS CACHE -o vidgen/single_image/cinemagraph
+    python tools/building/depth_head.py FLOWERS PHOTOS CACHE -o vidgen/animation/cinemagraph
 
 FLOWERS is the folder of bloom_head.py, and PHOTOS has the images that head.md names. The heads learn from the model-labelled layers
 in depth_head.txt, from collages on those photos, from close-ups of flowers, and from the still lifes that still_lifes.py renders.
@@ -25,13 +25,13 @@ import still_lifes
 import torch
 from fluid_head import CUT_OUTS, points
 
-from vidgen.imaging.conditions import resize_image, resize_labels
-from vidgen.imaging.masks import blurred, depth_inside
+from vidgen.animation.cinemagraph import head
+from vidgen.animation.cinemagraph.grids import grid_size
+from vidgen.animation.images import resize_mask
 from vidgen.media import images
-from vidgen.single_image.cinemagraph import head
-from vidgen.single_image.cinemagraph.grids import grid_size
-from vidgen.single_image.images import resize_mask
-from vidgen.weights import hub, sam
+from vidgen.media.imaging.conditions import resize_image, resize_labels
+from vidgen.media.imaging.masks import blurred, depth_inside
+from vidgen.models.weights import hub, sam
 
 NUM_PATCHES, PHOTO_SIDE = 20, 400
 NUM_COLLAGES, NUM_STILL_LIFES, NUM_PER_SPECIES = 90, 90, 5

@@ -1,6 +1,6 @@
 """Train the head with which `vidgen animate` finds what can move in a photo, and what must not.
 
-    python tools/building/fluid_head.py PHOTOS CACHE -o vidgen/single_image/cinemagraph/head.safetensors
+    python tools/building/fluid_head.py PHOTOS CACHE -o vidgen/animation/cinemagraph/head.safetensors
 
 PHOTOS is a folder with the images that head.md beside that file names. SAM 2.1 labels the photos from the prompts in
 fluid_head.txt, and fluid_collages.py makes collages of them. CACHE keeps features, and the labels as images to look at.
@@ -21,12 +21,12 @@ import safetensors.torch
 import torch
 from torch.nn import functional as F
 
-from vidgen.imaging.conditions import resize_image
+from vidgen.animation.cinemagraph.grids import grid_size
+from vidgen.animation.cinemagraph.head import CLASSES, features
+from vidgen.animation.cinemagraph.regions import resize_regions
 from vidgen.media import images
-from vidgen.single_image.cinemagraph.grids import grid_size
-from vidgen.single_image.cinemagraph.head import CLASSES, features
-from vidgen.single_image.cinemagraph.regions import resize_regions
-from vidgen.weights import hub, sam
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.models.weights import hub, sam
 
 GROUPS = {
     "land": ("still", "ground"),

@@ -21,13 +21,13 @@ import numpy as np
 from rich.console import Console
 from rich.table import Table
 
-from vidgen import durable
-from vidgen.commands.translate import translate
+from vidgen.app.commands.translate import translate
+from vidgen.app.pages.players import fit
 from vidgen.evaluation.measure import evaluate
 from vidgen.media.frames import open_source
 from vidgen.media.images import read_image, write_png
 from vidgen.media.labels import find
-from vidgen.pages.players import fit
+from vidgen.system import durable
 
 FOREGROUND = "pole,road,pavement,sign,car,pedestrian,cyclist"
 GAP = 4

@@ -17,14 +17,14 @@ import cv2
 import numpy as np
 
 import vidgen
-from vidgen import durable
 from vidgen.data.street import Street, StreetFrame
-from vidgen.imaging.conditions import resize_image
 from vidgen.inference.model import Translation
 from vidgen.labeling.writing import overlay
 from vidgen.media import images, labels
 from vidgen.media.frames import FrameKind, open_sink, open_source
+from vidgen.media.imaging.conditions import resize_image
 from vidgen.media.label_reports import clip_fingerprint
+from vidgen.system import durable
 
 HEIGHT, WIDTH, RATE, NUM_FRAMES = 360, 640, 24, 48
 COVER_SIZE = (270, 480)

@@ -1,6 +1,6 @@
 """Make the included model `street` from a rendered library and a trained generator.
 
-    python tools/building/pack_street.py data/library runs/street -o vidgen/weights/shipped/street.safetensors
+    python tools/building/pack_street.py data/library runs/street -o vidgen/models/weights/shipped/street.safetensors
 
 The library is the result of tools/street_library, and the run one of configs/vid2vid/street_enhancer.yaml. Only the run's
 generator is taken. An earlier result in place of the library keeps its own, for a new generator. The model skips its learned
@@ -18,14 +18,14 @@ from pathlib import Path
 import numpy as np
 import torch
 
-from vidgen import durable
 from vidgen.media import images, labels
+from vidgen.media.geometry.depth import vanishing_point
 from vidgen.media.label_names import standard_name
+from vidgen.media.label_roles import roles_of
+from vidgen.models.weights import files
+from vidgen.models.weights.model_file import for_use, read_card, start_from
 from vidgen.streets.library.library_file import Cutout, Photo, pack
-from vidgen.streets.planning.depth import vanishing_point
-from vidgen.streets.roles import roles_of
-from vidgen.weights import files
-from vidgen.weights.model_file import for_use, read_card, start_from
+from vidgen.system import durable
 
 JPEG_QUALITY = 88
 CAMVID, CITYSCAPES = labels.named("camvid"), labels.named("cityscapes")

@@ -23,11 +23,11 @@ from PIL import Image
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from tests import chromium
-from vidgen import durable
-from vidgen.imaging.conditions import resize_image
-from vidgen.imaging.panels import grid
 from vidgen.media import images
 from vidgen.media.frames import open_source
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.media.imaging.panels import grid
+from vidgen.system import durable
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 WINDOW = (1100, 720)

@@ -23,11 +23,11 @@ import numpy as np
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from tests import chromium
-from vidgen import durable
-from vidgen.imaging.conditions import resize_image
+from vidgen.app.pages.server import Server
+from vidgen.app.studio.app import create_app
 from vidgen.media import images
-from vidgen.pages.server import Server
-from vidgen.studio.app import create_app
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.system import durable
 
 WINDOW = (1280, 720)
 IS_IDLE = "!busy.textContent && (!strip.offsetParent || [...thumbnails.children].every((slot) => slot.firstChild))"

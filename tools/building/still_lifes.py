@@ -13,8 +13,8 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import blurred
-from vidgen.single_image.cinemagraph.head import VESSEL_PARTS
+from vidgen.animation.cinemagraph.head import VESSEL_PARTS
+from vidgen.media.imaging.masks import blurred
 
 SIDE = 280
 OTHER, WALL, OPENING = (VESSEL_PARTS.index(name) for name in ("other", "wall", "opening"))

@@ -15,8 +15,8 @@ import cv2
 import numpy as np
 
 from vidgen.data.street import CLASSES, Street, StreetFrame
-from vidgen.imaging.edge_maps import WHITE_FROM, EdgeMapOptions, drawn, edge_map
 from vidgen.media.images import write_png
+from vidgen.media.imaging.edge_maps import WHITE_FROM, EdgeMapOptions, drawn, edge_map
 
 LABELS = {"car": "car", "house": "building", "person": "pedestrian", "sign": "pole", "tree": "tree"}
 HEIGHT, WIDTH = 512, 1024

@@ -24,9 +24,9 @@ from street_lessons import ANYTHING, Lesson, cached, camvid_lessons, open_lesson
 from torch import Tensor
 from torch.nn import functional as F
 
-from vidgen.imaging.areas import box_of
 from vidgen.labeling.street.classes import KNOWN, LANE_MARKING, TABLE
 from vidgen.labeling.street.network import CELL_PIXELS, Backbones, Features, StreetHead
+from vidgen.media.imaging.areas import box_of
 from vidgen.system import heap
 
 CROP_PATCHES = (16, 22)

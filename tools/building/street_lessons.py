@@ -19,16 +19,16 @@ import cv2
 import numpy as np
 import torch
 
-from vidgen.imaging.areas import FIRST_OBJECT, connected_to
-from vidgen.imaging.conditions import resize_image, resize_labels
-from vidgen.imaging.masks import blurred, grown, union
 from vidgen.labeling.street.classes import KNOWN, TABLE, channels_of, ids_of
 from vidgen.labeling.street.markings import paint_contrast
 from vidgen.labeling.street.network import work_size
 from vidgen.media import images
 from vidgen.media.frames import open_source
-from vidgen.networks.frozen import IMAGENET_DEVIATION, IMAGENET_MEAN, normalized
-from vidgen.weights import hub, sam
+from vidgen.media.imaging.areas import FIRST_OBJECT, connected_to
+from vidgen.media.imaging.conditions import resize_image, resize_labels
+from vidgen.media.imaging.masks import blurred, grown, union
+from vidgen.models.networks.frozen import IMAGENET_DEVIATION, IMAGENET_MEAN, normalized
+from vidgen.models.weights import hub, sam
 
 
 def any_of(*names: str) -> int:

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import numpy as np
 
-from vidgen import cli
+from vidgen.app import cli
 from vidgen.data.drives import Drive, DriveFrame
 from vidgen.labeling.street.classes import PEOPLE
 from vidgen.labeling.street.shots import TABLE_FILE

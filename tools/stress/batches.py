@@ -38,11 +38,11 @@ import numpy as np
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 
-from vidgen.commands.condition import Condition
-from vidgen.jobs import batch, ledger
-from vidgen.jobs.clips import Clip
-from vidgen.jobs.engines import Engine, Work, in_processes, in_this_process
-from vidgen.jobs.several import find_sources, lay_out
+from vidgen.app.commands.condition import Condition
+from vidgen.app.jobs import batch, ledger
+from vidgen.app.jobs.clips import Clip
+from vidgen.app.jobs.engines import Engine, Work, in_processes, in_this_process
+from vidgen.app.jobs.several import find_sources, lay_out
 from vidgen.media.frames import open_sink
 
 ROOT = Path(__file__).resolve().parents[2]

@@ -27,7 +27,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 from flow.engines import SHIPPED_WEIGHTS, load_network
 from flow.network import MIN_SIDE
 from tests.exporting import CASES, write_model
-from vidgen.commands.export import export
+from vidgen.app.commands.export import export
 from vidgen.errors import VidgenError
 from vidgen.inference.backends import choice
 from vidgen.inference.backends.graphs import ENGINES, GraphBackend, engine_version

@@ -41,11 +41,13 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from tests import tiny
 from tools.stress.batches import write_clips
-from vidgen import cli, durable, translators
-from vidgen.commands import evaluate, label, train, translate
+from vidgen.app import cli
+from vidgen.app.commands import evaluate, label, train, translate
 from vidgen.errors import PartialFailure
 from vidgen.media.frames import open_source
 from vidgen.media.video import FrameKind
+from vidgen.models import translators
+from vidgen.system import durable
 
 _PRELOADED = (evaluate, label, train, translate, translators.available())  # for all children
 

@@ -9,13 +9,13 @@ import numpy as np
 
 from flow.files import read_flow
 from flow.synthetic import KnownPair
-from vidgen import progress
-from vidgen.data.rendered import files as rendered
 from vidgen.data.street import CLASSES, Street, StreetFrame
 from vidgen.errors import InputError
-from vidgen.imaging.conditions import canny_edges
 from vidgen.media import images, paths
+from vidgen.media.imaging.conditions import canny_edges
 from vidgen.media.sampling import spread_over
+from vidgen.system import progress
+from vidgen.training.data import rendered_drives
 
 _MOST_RENDERED_PAIRS = 1000
 """They are held in memory: 1.4 GB at 512x256."""
@@ -67,7 +67,7 @@ def rendered_pairs(root: Path) -> list[KnownPair]:
     """
     split = root / "train"
     flow_files = sorted(split.glob("flow/*/[0-9]*.png"))
-    if rendered.options_of(root) is None or not flow_files:
+    if rendered_drives.options_of(root) is None or not flow_files:
         raise InputError(
             f"{paths.display(root)}: holds no rendered drives", hint="render some: vidgen data drive --pairs 30 -o FOLDER"
         )

@@ -7,12 +7,12 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, TypeGuard
 
-from vidgen import durable, progress
 from vidgen.errors import ConfigError
 from vidgen.labeling.runs import runs_of
 from vidgen.labeling.words import NotFoundError
 from vidgen.media import images, paths
 from vidgen.media.frames import FrameSource, ImageSource, open_source, output_place, write_edited
+from vidgen.system import durable, progress
 
 log = logging.getLogger(__name__)
 

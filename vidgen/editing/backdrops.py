@@ -10,10 +10,10 @@ from fractions import Fraction
 import numpy as np
 
 from vidgen.errors import ConfigError
-from vidgen.imaging.conditions import resize_image
 from vidgen.media import images, paths
 from vidgen.media.frames import FrameSource, files_read, open_source
-from vidgen.scene.store import Cursor
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.models.scene.store import Cursor
 
 BLUR = "blur"
 _ROUNDING_SECONDS = Fraction(1, 1000)

@@ -13,12 +13,9 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 import vidgen
-from vidgen import durable, progress
-from vidgen.data.sequences import check_numbers
 from vidgen.editing.instance_ids import ShortIds, holds_instances
 from vidgen.editing.overlaps import Overlaps
 from vidgen.errors import ConfigError, InputError
-from vidgen.imaging.conditions import is_same_shape, resize_labels
 from vidgen.labeling.words import class_named, single_names
 from vidgen.media import labels as tables
 from vidgen.media import paths
@@ -37,16 +34,19 @@ from vidgen.media.frames import (
     write_edited,
     write_like,
 )
+from vidgen.media.imaging.conditions import is_same_shape, resize_labels
 from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable, instance_ids
 from vidgen.media.mattes import open_masks
+from vidgen.media.partners import check_numbers
 from vidgen.media.places import table_path
 from vidgen.media.results import check_keep
-from vidgen.scene.edits import Edit, Maps, Selection
-from vidgen.scene.footage import Footage
-from vidgen.scene.matching import identical_frame
-from vidgen.scene.renderer import Generator, Renderer
-from vidgen.scene.store import Cursor, Scene
+from vidgen.models.scene.edits import Edit, Maps, Selection
+from vidgen.models.scene.footage import Footage
+from vidgen.models.scene.matching import identical_frame
+from vidgen.models.scene.renderer import Generator, Renderer
+from vidgen.models.scene.store import Cursor, Scene
+from vidgen.system import durable, progress
 
 if TYPE_CHECKING:
     from vidgen.inference.model import Model

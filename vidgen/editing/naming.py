@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from vidgen import durable
 from vidgen.editing.clips import Editor, open_editor
 from vidgen.editing.kept_maps import KeptMaps
 from vidgen.editing.parsing import parse_object
@@ -27,8 +26,9 @@ from vidgen.labeling.words import NotFoundError, Query, class_named, names_ident
 from vidgen.media import paths
 from vidgen.media.frames import FrameSource, open_source
 from vidgen.media.label_reports import LabelReport
+from vidgen.models.weights.hub import OfflineError
+from vidgen.system import durable
 from vidgen.system.platforms import quoted
-from vidgen.weights.hub import OfflineError
 
 if TYPE_CHECKING:
     from vidgen.labeling.search import Search

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Annotated, ClassVar
 
-from vidgen.tasks import Option, Task
+from vidgen.system.tasks import Option, Task
 
 
 class EditOptions(Task):

@@ -7,9 +7,9 @@ from collections.abc import Sequence
 import numpy as np
 
 from vidgen.errors import ConfigError
-from vidgen.imaging.areas import values_of
 from vidgen.labeling.prompts import with_classes
 from vidgen.labeling.words import names_identifier
+from vidgen.media.imaging.areas import values_of
 from vidgen.media.labels import LabelTable
 
 AND = " ∩ "

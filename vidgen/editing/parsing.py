@@ -20,7 +20,7 @@ from vidgen.labeling.words import class_named, single_names
 from vidgen.media import paths
 from vidgen.media.frames import FrameSource
 from vidgen.media.labels import LabelTable
-from vidgen.scene.edits import (
+from vidgen.models.scene.edits import (
     MAX_BEND,
     MAX_SCALE,
     Change,
@@ -33,7 +33,7 @@ from vidgen.scene.edits import (
     ObscuringStyle,
     Selection,
 )
-from vidgen.scene.store import Scene
+from vidgen.models.scene.store import Scene
 from vidgen.system.platforms import quoted
 
 log = logging.getLogger(__name__)

@@ -5,14 +5,14 @@ from __future__ import annotations
 import numpy as np
 
 from vidgen.errors import InputError
-from vidgen.imaging.areas import values_of
 from vidgen.inference.model import Model
 from vidgen.inference.session import UNEDITED
+from vidgen.media.imaging.areas import values_of
 from vidgen.media.label_names import nearest_classes
 from vidgen.media.labels import LabelTable
-from vidgen.scene.edits import Maps
-from vidgen.scene.store import Scene
-from vidgen.scene.texturing import Texturer
+from vidgen.models.scene.edits import Maps
+from vidgen.models.scene.store import Scene
+from vidgen.models.scene.texturing import Texturer
 
 
 class Repainter:
@@ -30,7 +30,7 @@ class Repainter:
         self._session = model.session(scene.size, seed=seed, table=numbered, use_footage=self._texturer is None)
 
     def __call__(self, index: int, maps: Maps, needed: np.ndarray) -> np.ndarray:
-        """See `vidgen.scene.renderer.Generator`.
+        """See `vidgen.models.scene.renderer.Generator`.
 
         Raises:
             InputError: the model has none of the classes that are needed.

@@ -12,13 +12,13 @@ from typing import NoReturn
 import numpy as np
 
 from vidgen.errors import InputError
-from vidgen.imaging.areas import FIRST_OBJECT, numbered_areas, values_of
-from vidgen.imaging.masks import Component
+from vidgen.media.imaging.areas import FIRST_OBJECT, numbered_areas, values_of
+from vidgen.media.imaging.masks import Component
 from vidgen.media.labels import LabelTable
-from vidgen.scene.edits import Edit, Maps
-from vidgen.scene.layers import arrange, arranged_maps, repainted
-from vidgen.scene.layout import Layout
-from vidgen.scene.store import Scene
+from vidgen.models.scene.edits import Edit, Maps
+from vidgen.models.scene.layers import arrange, arranged_maps, repainted
+from vidgen.models.scene.layout import Layout
+from vidgen.models.scene.store import Scene
 
 _MAX_LISTED = 12
 

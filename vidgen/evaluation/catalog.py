@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from vidgen.errors import ConfigError
-from vidgen.metrics.score import METRICS, RENAMED, Need, base_of
+from vidgen.evaluation.metrics.score import METRICS, RENAMED, Need, base_of
 
 DOWNLOADING_METRICS = {"dino_consistency", "look_distance", "graded_look_distance"}
 """Without a weights file, they are measured only if they are named, with a network of the hub."""

@@ -11,22 +11,21 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from vidgen import progress
-from vidgen.data.sequences import class_name
-from vidgen.data.stills import find_stills
 from vidgen.errors import InputError
-from vidgen.evaluation.networks import WeightsFile, load_networks
-from vidgen.imaging.conditions import resize_image
-from vidgen.media import images, paths
-from vidgen.metrics.classes import (
+from vidgen.evaluation.metrics.classes import (
     Classifier,
     cross_validated_accuracy,
     inception_score,
     mean_difference,
     pooled_features,
 )
-from vidgen.metrics.distribution import GaussianStatistics, frechet_distance
-from vidgen.metrics.features import feature_distance, unit_features
+from vidgen.evaluation.metrics.distribution import GaussianStatistics, frechet_distance
+from vidgen.evaluation.networks import WeightsFile, load_networks
+from vidgen.media import images, paths
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.media.stills import class_name, find_stills
+from vidgen.models.networks.feature_distance import feature_distance, unit_features
+from vidgen.system import progress
 
 SIZE = 128
 """Height and width at which images are compared; results of training at 64 pixels are judged at twice their size."""

@@ -5,8 +5,8 @@ from __future__ import annotations
 import numpy as np
 
 from vidgen.evaluation.fault_log import FaultLog
-from vidgen.metrics import detectors
-from vidgen.metrics.changes import Changes
+from vidgen.evaluation.metrics import detectors
+from vidgen.evaluation.metrics.changes import Changes
 
 MAX_BROKEN_FRAMES = 2
 """Between two cuts; no shot is that short."""

@@ -10,11 +10,11 @@ from dataclasses import dataclass
 import numpy as np
 
 from vidgen.evaluation.kinds import KINDS, STUTTER_LOSS
+from vidgen.evaluation.metrics.packaging import Packaging
+from vidgen.evaluation.metrics.steadiness import LINGERING_STEPS
 from vidgen.evaluation.report import MAX_HEAT, Finding
 from vidgen.evaluation.severity import severity_of, spoiled_share
-from vidgen.imaging.areas import scaled_box
-from vidgen.metrics.packaging import Packaging
-from vidgen.metrics.steadiness import LINGERING_STEPS
+from vidgen.media.imaging.areas import scaled_box
 
 MAX_GAP = 30
 """Frames; a fault that returns within about a second is one finding."""

@@ -12,20 +12,20 @@ from vidgen.evaluation.inputs import Inputs
 from vidgen.evaluation.inspection import Inspector
 from vidgen.evaluation.kinds import KINDS, MELTING
 from vidgen.evaluation.maps import InstanceMaps, LabelMaps
+from vidgen.evaluation.metrics import detectors
+from vidgen.evaluation.metrics.consistency import PatchFeatures
+from vidgen.evaluation.metrics.identity import IdentityTracker, patch_features
+from vidgen.evaluation.metrics.outlines import OutlineMeter
+from vidgen.evaluation.metrics.score import Score
+from vidgen.evaluation.metrics.temporal import Frames, Meter
 from vidgen.evaluation.objects.meter import ObjectMeter
 from vidgen.evaluation.options import Options
 from vidgen.evaluation.rates import SAME_RATE_RATIO
 from vidgen.evaluation.report import FORMULA_SETS, Finding, FollowedObject, Inspection
 from vidgen.evaluation.severity import graded, is_low, needs_a_reason
 from vidgen.evaluation.shots import MIN_FRAMES, Expected
-from vidgen.imaging.areas import flat_share
-from vidgen.metrics import detectors
-from vidgen.metrics.consistency import PatchFeatures
-from vidgen.metrics.identity import IdentityTracker, patch_features
-from vidgen.metrics.outlines import OutlineMeter
-from vidgen.metrics.score import Score
-from vidgen.metrics.temporal import Frames, Meter
-from vidgen.weights import hub
+from vidgen.media.imaging.areas import flat_share
+from vidgen.models.weights import hub
 
 SHARED_TIME = 0.7
 """Of a finding, during which the reference must have it too."""

@@ -14,11 +14,11 @@ from torch import Tensor
 from flow.engines import Engine, create_engine, describe
 from flow.synthetic import KnownPair, Scenes
 from flow.warp import warp
-from vidgen import progress
 from vidgen.errors import MissingExtraError
 from vidgen.evaluation.known_flow import KnownFlow, mean_scores, measure, read_pairs
-from vidgen.imaging.pixels import to_tensor
-from vidgen.runtime import bf16_is_fast
+from vidgen.media.imaging.pixels import to_tensor
+from vidgen.models.runtime import bf16_is_fast
+from vidgen.system import progress
 
 log = logging.getLogger(__name__)
 

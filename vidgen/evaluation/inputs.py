@@ -17,16 +17,16 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from vidgen.data.sequences import check_numbers
 from vidgen.errors import InputError
+from vidgen.evaluation.metrics import quality, temporal
+from vidgen.evaluation.metrics.packaging import NUM_PROBE_FRAMES, Packaging, find_packaging
 from vidgen.evaluation.protocols import Protocol
 from vidgen.evaluation.scanning import scan
 from vidgen.media.arrays import RECOGNIZED, ArrayFormat, holds_ids, is_in_memory
 from vidgen.media.clock import has_clock, timed
 from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource, ImageSource, VideoSource, list_sources, open_source
 from vidgen.media.labels import LabelTable
-from vidgen.metrics import quality, temporal
-from vidgen.metrics.packaging import NUM_PROBE_FRAMES, Packaging, find_packaging
+from vidgen.media.partners import check_numbers
 
 log = logging.getLogger(__name__)
 

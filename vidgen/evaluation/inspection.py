@@ -9,28 +9,28 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from vidgen import progress
 from vidgen.evaluation.content import MAX_BROKEN_FRAMES, Blanks, Content
 from vidgen.evaluation.fault_log import FaultLog
 from vidgen.evaluation.melts import melt_findings
+from vidgen.evaluation.metrics import detectors
+from vidgen.evaluation.metrics.cells import WINDOW, averaged, length
+from vidgen.evaluation.metrics.changes import Changes, ChangeTracker
+from vidgen.evaluation.metrics.consistency import ConsistencyMeter, PatchFeatures, deliberate_cuts
+from vidgen.evaluation.metrics.dither import remove_ordered_dither
+from vidgen.evaluation.metrics.melting import MeltFinder
+from vidgen.evaluation.metrics.packaging import Packaging
+from vidgen.evaluation.metrics.score import Score
+from vidgen.evaluation.metrics.steadiness import SteadinessMeter
 from vidgen.evaluation.report import LATEST_FORMULA, MAX_UNJUDGED, Finding
 from vidgen.evaluation.scanning import scan
 from vidgen.evaluation.severity import SEVERE, graded
 from vidgen.evaluation.shots import Expected, ShotJudge
 from vidgen.media.clock import timed
 from vidgen.media.frames import FrameSource
-from vidgen.metrics import detectors
-from vidgen.metrics.cells import WINDOW, averaged, length
-from vidgen.metrics.changes import Changes, ChangeTracker
-from vidgen.metrics.consistency import ConsistencyMeter, PatchFeatures, deliberate_cuts
-from vidgen.metrics.dither import remove_ordered_dither
-from vidgen.metrics.melting import MeltFinder
-from vidgen.metrics.packaging import Packaging
-from vidgen.metrics.score import Score
-from vidgen.metrics.steadiness import SteadinessMeter
+from vidgen.system import progress
 
 if TYPE_CHECKING:  # it needs torch
-    from vidgen.metrics.identity import IdentityTracker
+    from vidgen.evaluation.metrics.identity import IdentityTracker
 
 MIN_FREEZE = 4
 """Repetitions of a frame; conversions of the frame rate make fewer."""
@@ -161,7 +161,7 @@ class Inspector:
         return float(is_unchecked.mean())
 
     def steadiness(self, slower: Inspector | None = None) -> Score:
-        """After `finish`: the score of `vidgen.metrics.steadiness`, or why it is withheld.
+        """After `finish`: the score of `vidgen.evaluation.metrics.steadiness`, or why it is withheld.
 
         Args:
             slower: has seen this video at a lower rate, and gives the unrest. Its uneven steps are no fault of the video.
@@ -177,7 +177,7 @@ class Inspector:
         return Score.missing("nothing moves") if score.value is not None and not self.content.moves else score
 
     def consistency(self) -> Score | None:
-        """After `finish`: the score of `vidgen.metrics.consistency`, or why it is withheld; None without `features`."""
+        """After `finish`: the score of `vidgen.evaluation.metrics.consistency`, or why it is withheld; None without `features`."""
         if self._consistency is None:
             return None
         if not self.content.moves:

@@ -13,8 +13,8 @@ from flow.engines import Engine
 from flow.files import read_flow
 from flow.losses import angular_error, endpoint_error, outlier_share, share_beyond
 from vidgen.errors import InputError
-from vidgen.imaging.pixels import to_tensor
 from vidgen.media import images
+from vidgen.media.imaging.pixels import to_tensor
 from vidgen.media.paths import display, list_folder
 
 KnownFlow = tuple[Tensor, Tensor, Tensor, Tensor]

@@ -14,12 +14,12 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from vidgen.imaging.conditions import resize_image
-from vidgen.imaging.pixels import to_tensor
-from vidgen.metrics.distribution import GaussianStatistics, frechet_distance_of_moments
-from vidgen.metrics.score import Score
-from vidgen.metrics.temporal import Frames, Meter
-from vidgen.weights import hub
+from vidgen.evaluation.metrics.distribution import GaussianStatistics, frechet_distance_of_moments
+from vidgen.evaluation.metrics.score import Score
+from vidgen.evaluation.metrics.temporal import Frames, Meter
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.media.imaging.pixels import to_tensor
+from vidgen.models.weights import hub
 
 LOOK_METRICS = {"look_distance", "graded_look_distance"}
 ROWS = 364

@@ -12,19 +12,19 @@ import numpy as np
 from vidgen.errors import InputError
 from vidgen.evaluation.inputs import FramesLike, Inputs, common_size
 from vidgen.evaluation.inspection import Inspector
+from vidgen.evaluation.metrics.changes import CELL, cell_means
 from vidgen.evaluation.objects.regions import NO_INSTANCE
 from vidgen.evaluation.options import Options
 from vidgen.evaluation.shots import Expected
 from vidgen.media import labels, paths
 from vidgen.media.arrays import is_in_memory
 from vidgen.media.frames import Frame, FrameSource, open_source
+from vidgen.media.geometry.egomotion import EgoMotion
 from vidgen.media.label_recognition import recognize, sample_frames
 from vidgen.media.label_restoration import open_label_maps
+from vidgen.media.label_roles import STANDING, where_role
 from vidgen.media.panoptic import split_panoptic
 from vidgen.media.places import table_path
-from vidgen.metrics.changes import CELL, cell_means
-from vidgen.streets.planning.egomotion import EgoMotion
-from vidgen.streets.roles import STANDING, where_role
 
 MAJORITY = 0.7
 """Share of the pixels that decides the class of a cell."""

@@ -22,7 +22,6 @@ import torch
 
 import vidgen
 from flow.engines import create_engine
-from vidgen import durable, progress
 from vidgen.errors import ConfigError
 from vidgen.evaluation.ahead import Ahead, look_ahead, workers
 from vidgen.evaluation.catalog import DOWNLOADING_METRICS, WEIGHTS, missing_inputs, named_metrics
@@ -32,6 +31,14 @@ from vidgen.evaluation.findings import Finder
 from vidgen.evaluation.inputs import FramesLike, Inputs, is_set, name_of, open_set, pixels_of, place_of, resampled
 from vidgen.evaluation.kinds import MELTING
 from vidgen.evaluation.look import LOOK_METRICS, LookMeter
+from vidgen.evaluation.metrics import temporal
+from vidgen.evaluation.metrics.features import MIN_SIDE, FeatureMeter, feature_scores
+from vidgen.evaluation.metrics.fidelity import AlignmentMeter, FidelityMeter, fidelity_scores
+from vidgen.evaluation.metrics.learned import MetricNetworks, NetworkMeter, network_scores
+from vidgen.evaluation.metrics.motion import Engine, MotionCache
+from vidgen.evaluation.metrics.programs import load_program
+from vidgen.evaluation.metrics.score import METRICS, Need, Score, base_of
+from vidgen.evaluation.metrics.segmentation import InputRange, SegmentationMeter, Segmenter, accuracy
 from vidgen.evaluation.networks import WeightsFile, at_hand, load_networks, missing_weights
 from vidgen.evaluation.options import DEFAULT_CACHE as DEFAULT_CACHE
 from vidgen.evaluation.options import Options
@@ -54,18 +61,12 @@ from vidgen.media import labels as label_tables
 from vidgen.media.arrays import ValueRange, holds_ids, is_in_memory
 from vidgen.media.frames import open_source
 from vidgen.media.labels import LabelTable
-from vidgen.metrics import temporal
-from vidgen.metrics.features import MIN_SIDE, FeatureMeter, feature_scores, unit_features
-from vidgen.metrics.fidelity import AlignmentMeter, FidelityMeter, fidelity_scores
-from vidgen.metrics.learned import MetricNetworks, NetworkMeter, network_scores
-from vidgen.metrics.motion import Engine, MotionCache
-from vidgen.metrics.programs import load_program
-from vidgen.metrics.score import METRICS, Need, Score, base_of
-from vidgen.metrics.segmentation import InputRange, SegmentationMeter, Segmenter, accuracy
-from vidgen.networks.feature_maps import LITE0
-from vidgen.weights import hub
-from vidgen.weights.devices import current_device
-from vidgen.weights.lite0 import MissingLite0Error
+from vidgen.models.networks.feature_distance import unit_features
+from vidgen.models.networks.feature_maps import LITE0
+from vidgen.models.weights import hub
+from vidgen.models.weights.devices import current_device
+from vidgen.models.weights.lite0 import MissingLite0Error
+from vidgen.system import durable, progress
 
 log = logging.getLogger(__name__)
 
@@ -144,7 +145,7 @@ def evaluate(
             texture).
         fast: coarser flow, and stride 1 only.
         segmenter: network that finds classes, for `pixel_acc` and `miou`: a TorchScript or .onnx file, or MODULE:CALLABLE. Its code
-            is run. See `vidgen.metrics.segmentation.Segmenter` for its input and output.
+            is run. See `vidgen.evaluation.metrics.segmentation.Segmenter` for its input and output.
         segmenter_range: range of its input: "unit" (0..1), "signed" (-1..1) or "imagenet".
         segmenter_classes: the label class that each of its classes stands for, if they are not the same.
         labels: meaning of label values: "ids" (class numbers, 255 is ignored), a known table, palette:NAME, or a table file.

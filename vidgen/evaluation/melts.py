@@ -8,10 +8,10 @@ import numpy as np
 
 from vidgen.evaluation.fault_log import heat_of_box
 from vidgen.evaluation.kinds import KINDS, MELTING
+from vidgen.evaluation.metrics.melting import Melt
+from vidgen.evaluation.metrics.packaging import Packaging
 from vidgen.evaluation.report import Crop, Finding
 from vidgen.evaluation.severity import MODERATE, severity_of, spoiled_share
-from vidgen.metrics.melting import Melt
-from vidgen.metrics.packaging import Packaging
 
 MAX_GAP_SECONDS = 0.5
 """Between changes of one place that are one finding."""

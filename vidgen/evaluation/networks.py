@@ -14,12 +14,10 @@ from pathlib import Path
 import torch
 from torch import Tensor
 
-from vidgen import durable
 from vidgen.errors import CheckpointError, ConfigError, MissingExtraError, install_hint
 from vidgen.evaluation.catalog import WEIGHTS as WEIGHTS
 from vidgen.evaluation.catalog import PublishedWeights as PublishedWeights
-from vidgen.evaluation.report import WeightsUsed
-from vidgen.metrics.backbones import (
+from vidgen.evaluation.metrics.backbones import (
     ClipTransformer,
     DinoTransformer,
     Dists,
@@ -29,16 +27,18 @@ from vidgen.metrics.backbones import (
     SifidInception,
     lpips_backbone,
 )
-from vidgen.metrics.identity import class_token
-from vidgen.metrics.learned import I3D_STATE_DICT, MetricNetworks
-from vidgen.metrics.programs import is_torchscript, load_torchscript
-from vidgen.networks.efficientnet import EfficientNetFeatures
-from vidgen.networks.feature_maps import LITE0
+from vidgen.evaluation.metrics.identity import class_token
+from vidgen.evaluation.metrics.learned import I3D_STATE_DICT, MetricNetworks
+from vidgen.evaluation.metrics.programs import is_torchscript, load_torchscript
+from vidgen.evaluation.report import WeightsUsed
+from vidgen.models.networks.efficientnet import EfficientNetFeatures
+from vidgen.models.networks.feature_maps import LITE0
+from vidgen.models.weights import hub, lite0
+from vidgen.models.weights.devices import current_device, offload
+from vidgen.models.weights.pretrained import load as load_pretrained
+from vidgen.models.weights.state_dicts import read_state_dict
+from vidgen.system import durable
 from vidgen.types import Pretrained
-from vidgen.weights import hub, lite0
-from vidgen.weights.devices import current_device, offload
-from vidgen.weights.pretrained import load as load_pretrained
-from vidgen.weights.state_dicts import read_state_dict
 
 log = logging.getLogger(__name__)
 

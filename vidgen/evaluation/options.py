@@ -10,13 +10,13 @@ from pathlib import Path
 from vidgen.errors import ConfigError
 from vidgen.evaluation.catalog import named_metrics
 from vidgen.evaluation.inputs import FramesLike
+from vidgen.evaluation.metrics.score import METRICS
+from vidgen.evaluation.metrics.segmentation import InputRange, Segmenter
 from vidgen.evaluation.networks import WeightsFile
 from vidgen.evaluation.protocols import Protocol, ProtocolName, find_protocol
 from vidgen.evaluation.rates import MIN_COMMON_RATE
 from vidgen.evaluation.report import CONSISTENCY, FORMULA_SETS, INSPECTED_SCORES, LATEST_FORMULA, Gate
 from vidgen.media.arrays import ArrayFormat, ValueRange
-from vidgen.metrics.score import METRICS
-from vidgen.metrics.segmentation import InputRange, Segmenter
 
 DEFAULT_CACHE = Path("~/.cache/vidgen/flow")
 MIN_HEIGHT = 16

@@ -14,7 +14,7 @@ from vidgen.errors import ConfigError, InputError
 if TYPE_CHECKING:
     from torch import Tensor
 
-    from vidgen.metrics.temporal import Columns
+    from vidgen.evaluation.metrics.temporal import Columns
 
 ProtocolName = Literal["full-size", "lai", "tecogan", "vbench", "vid2vid"]
 

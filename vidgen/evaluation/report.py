@@ -37,12 +37,12 @@ from pydantic import (
     model_validator,
 )
 
-from vidgen import durable, file_types
 from vidgen.errors import ConfigError, InputError, PartialFailure, QualityGateError, printable
 from vidgen.evaluation.kinds import KINDS, Severity
+from vidgen.evaluation.metrics.score import FIDELITY_SCORES, METRICS, NO_TEXTURE, RENAMED, Better, Score, base_of, metric_of
 from vidgen.media import paths
 from vidgen.media.tables import to_csv
-from vidgen.metrics.score import FIDELITY_SCORES, METRICS, NO_TEXTURE, RENAMED, Better, Score, base_of, metric_of
+from vidgen.system import durable, file_types
 
 SCHEMA_VERSION = 1
 SCHEMA_FILE = Path(__file__).with_name("scores.schema.json")

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from vidgen import progress
+from vidgen.evaluation.metrics.packaging import Packaging, find_packaging
 from vidgen.media.frames import Frame, FrameSource, MappedSource
-from vidgen.metrics.packaging import Packaging, find_packaging
+from vidgen.system import progress
 
 MAX_KEPT_FRAMES = 256
 MAX_KEPT_BYTES = 256 << 20

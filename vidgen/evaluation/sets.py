@@ -10,11 +10,12 @@ from torch import Tensor
 
 from vidgen.evaluation.inputs import as_tensor
 from vidgen.evaluation.look import LOOK_METRICS, LookSample
-from vidgen.metrics import quality, temporal
-from vidgen.metrics.distribution import DistributionSample
-from vidgen.metrics.features import KERNEL_METRICS, FeatureSample, unit_features
-from vidgen.metrics.learned import MetricNetworks, SetMeter
-from vidgen.metrics.score import METRICS, Score
+from vidgen.evaluation.metrics import quality, temporal
+from vidgen.evaluation.metrics.distribution import DistributionSample
+from vidgen.evaluation.metrics.features import KERNEL_METRICS, FeatureSample
+from vidgen.evaluation.metrics.learned import MetricNetworks, SetMeter
+from vidgen.evaluation.metrics.score import METRICS, Score
+from vidgen.models.networks.feature_distance import unit_features
 
 DISTRIBUTION_SCORES = {"swd", "swd_t", "niqe_ref", "color_distance"}
 

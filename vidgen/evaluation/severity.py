@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from vidgen.evaluation.kinds import KINDS, Severity
+from vidgen.evaluation.metrics.detectors.noise import NOISE_LEVELS
 from vidgen.evaluation.report import Finding
-from vidgen.metrics.detectors.noise import NOISE_LEVELS
 
 MODERATE = 0.1
 SEVERE = 0.3

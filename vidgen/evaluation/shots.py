@@ -9,9 +9,9 @@ from typing import NamedTuple
 import numpy as np
 
 from vidgen.evaluation.fault_log import FaultLog
-from vidgen.metrics import detectors, nature
-from vidgen.metrics.cells import WINDOW
-from vidgen.metrics.changes import Changes
+from vidgen.evaluation.metrics import detectors, nature
+from vidgen.evaluation.metrics.cells import WINDOW
+from vidgen.evaluation.metrics.changes import Changes
 
 BLOCK = 200
 """Frames that are kept and judged together."""

@@ -10,17 +10,17 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from vidgen import progress
 from vidgen.errors import ConfigError, DamagedVideoError, InputError, PartialFailure, QualityGateError, printable
 from vidgen.evaluation.copies import without_copies
+from vidgen.evaluation.metrics.score import base_of
 from vidgen.evaluation.pairing import pair_names
 from vidgen.evaluation.protocols import find_protocol
 from vidgen.evaluation.rates import common_rate, rates_differ
 from vidgen.evaluation.report import CONSISTENCY, INSPECTED_SCORES, STEADINESS, Report, aligned
-from vidgen.file_types import kind_of
 from vidgen.media.frames import FrameSource, list_sources, open_source
 from vidgen.media.paths import few, split_cut
-from vidgen.metrics.score import base_of
+from vidgen.system import progress
+from vidgen.system.file_types import kind_of
 
 MIN_DIFFERENCE = 3.0
 """Points of a score that tell two videos apart; encoding or scaling a video again mostly changes it by less."""

@@ -16,9 +16,9 @@ from typing import Any, Literal
 
 from pydantic import BaseModel, ConfigDict, Field, FiniteFloat, NonNegativeInt, PositiveInt, ValidationError, model_validator
 
-from vidgen import file_types
 from vidgen.errors import InputError
 from vidgen.media import paths
+from vidgen.system import file_types
 
 Kind = Literal["paired", "unpaired", "preference"]
 Role = Literal["real", "generated", "check"]

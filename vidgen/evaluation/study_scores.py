@@ -12,12 +12,12 @@ import numpy as np
 
 from vidgen.errors import InputError
 from vidgen.evaluation.compare import distance_from_best
+from vidgen.evaluation.metrics import perception
+from vidgen.evaluation.metrics.score import METRICS, base_of, metric_of
 from vidgen.evaluation.report import Report, read_reports
 from vidgen.evaluation.study import Answers, Kind, Method, Study, json_files
 from vidgen.media import paths
 from vidgen.media.tables import to_csv
-from vidgen.metrics import perception
-from vidgen.metrics.score import METRICS, base_of, metric_of
 
 MIN_MILLISECONDS = 200
 """Answers faster than this cannot come from looking."""

@@ -10,10 +10,10 @@ import torch
 
 from vidgen.errors import InputError
 from vidgen.evaluation.inputs import as_tensor
+from vidgen.evaluation.metrics.score import Score
+from vidgen.evaluation.metrics.styles import style_retrieval, style_vectors
 from vidgen.media import images, paths, video
 from vidgen.media.frames import open_source, sidecar_path
-from vidgen.metrics.score import Score
-from vidgen.metrics.styles import style_retrieval, style_vectors
 
 
 def measure_styles(result: str | Path, styles: str | Path) -> Score:

@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from vidgen import durable
 from vidgen.errors import CheckpointError
+from vidgen.system import durable
 
 
 def info(file: Path) -> dict[str, Any]:
@@ -17,11 +17,11 @@ def info(file: Path) -> dict[str, Any]:
     Raises:
         CheckpointError: it is not a weights file of vidgen.
     """
-    from vidgen import config
-    from vidgen.data.settings import ConditionSettings
     from vidgen.inference.styles import KIND as STYLES_KIND
-    from vidgen.weights.checkpoints import find_weights
-    from vidgen.weights.model_file import ModelCard, fill
+    from vidgen.models.conditions.settings import ConditionSettings
+    from vidgen.models.weights.checkpoints import find_weights
+    from vidgen.models.weights.model_file import ModelCard, fill
+    from vidgen.system import config
 
     weights, path = find_weights(file)
     if weights.metadata.get("kind") == STYLES_KIND:

@@ -15,14 +15,13 @@ from typing import Any
 import numpy as np
 import torch
 
-from vidgen import file_types
 from vidgen.errors import DISTRIBUTION, VidgenError, install_hint
 from vidgen.inference.backends import choice
 from vidgen.inference.backends.graphs import ENGINES, engine_version
-from vidgen.kernels import compiler
 from vidgen.media.frames import open_sink, open_source
-from vidgen.runtime import bf16_is_fast
-from vidgen.system import cpus
+from vidgen.models.kernels import compiler
+from vidgen.models.runtime import bf16_is_fast
+from vidgen.system import cpus, file_types
 
 PACKAGES = (
     *(DISTRIBUTION, "torch", "torchvision", "kornia", "av", "opencv-python-headless", "numpy", "pillow", "safetensors"),

@@ -9,14 +9,14 @@ from typing import Any
 import numpy as np
 
 from vidgen.errors import ConfigError
-from vidgen.imaging.conditions import resize_image
-from vidgen.imaging.panels import add_caption, grid
-from vidgen.imaging.pixels import to_pixels
 from vidgen.inference.backends.pytorch import TorchBackend
 from vidgen.inference.inputs import FRAMES
 from vidgen.inference.model import Inputs, Model, Options, Translated, Translation
 from vidgen.inference.streaming import LayOut
-from vidgen.translators.base import Steps
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.media.imaging.panels import add_caption, grid
+from vidgen.media.imaging.pixels import to_pixels
+from vidgen.models.translators.base import Steps
 from vidgen.types import Condition
 
 _NUM_COLUMNS = 4

@@ -21,7 +21,6 @@ import torch
 from torch import Tensor, nn
 
 import vidgen
-from vidgen import durable
 from vidgen.errors import ConfigError, MissingExtraError, install_hint
 from vidgen.inference.backends.graphs import ENGINES, EngineName, GraphBackend, GraphState, engine_version, require_engine
 from vidgen.inference.facts import Facts
@@ -39,9 +38,10 @@ from vidgen.inference.graph import (
 from vidgen.inference.optional_inputs import Initializer, add_defaults
 from vidgen.inference.quantization import quantize
 from vidgen.inference.session import at_most
-from vidgen.networks import noise
+from vidgen.models.networks import noise
+from vidgen.models.translators.base import Translator
+from vidgen.system import durable
 from vidgen.system.telemetry import import_openvino
-from vidgen.translators.base import Translator
 from vidgen.types import Condition, Input
 
 Form = Literal["onnx", "openvino", "pt2"]

@@ -6,10 +6,11 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from vidgen import config
-from vidgen.data.settings import ConditionSettings, Size
 from vidgen.media.labels import LabelTable
 from vidgen.media.working import WorkingSpace
+from vidgen.models.conditions.settings import ConditionSettings
+from vidgen.system import config
+from vidgen.types import Size
 
 
 @dataclass(frozen=True)

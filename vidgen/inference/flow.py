@@ -20,13 +20,13 @@ import vidgen
 from flow.engines import SHIPPED_WEIGHTS, Engine, load_network
 from flow.network import MIN_SIDE, FlowNetwork
 from flow.warp import pad_images
-from vidgen import durable
 from vidgen.errors import ConfigError, InputError, VidgenError
 from vidgen.inference.backends import choice
 from vidgen.inference.backends.choice import BackendName
 from vidgen.inference.backends.graphs import MAKERS, TITLES, EngineName, engine_version, require_engine
 from vidgen.inference.export import OPSET, describe_failure, require_libraries
 from vidgen.inference.graph import FORMAT, METADATA_KEY
+from vidgen.system import durable
 from vidgen.system.cpus import default_threads
 
 log = logging.getLogger(__name__)

@@ -12,10 +12,10 @@ from torch import Tensor
 from flow.engines import Engine, create_engine
 from flow.files import flow_to_picture, picture_scale, write_flow
 from flow.warp import forward_backward_occlusion
-from vidgen import durable, progress
 from vidgen.errors import InputError
-from vidgen.imaging.pixels import to_tensor
 from vidgen.media.frames import FrameSink, FrameSource
+from vidgen.media.imaging.pixels import to_tensor
+from vidgen.system import durable, progress
 
 Display = tuple[int, int | None]
 """When a frame is displayed and for how long, as in `Frame`."""

@@ -11,14 +11,15 @@ from typing import Any, TypeAlias
 
 import numpy as np
 
-from vidgen.data.settings import FileInput, Size
 from vidgen.errors import InputError
-from vidgen.imaging import conditions
 from vidgen.media.arrays import RECOGNIZED, ArrayFormat, InMemory
 from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, open_source
+from vidgen.media.imaging import conditions
 from vidgen.media.label_restoration import open_label_maps
 from vidgen.media.labels import LabelTable
-from vidgen.progress import ONCE
+from vidgen.models.conditions.settings import FileInput
+from vidgen.system.progress import ONCE
+from vidgen.types import Size
 
 log = logging.getLogger(__name__)
 

@@ -12,15 +12,15 @@ from typing import Any, Generic, TypeVar
 
 import numpy as np
 
-from vidgen.data.settings import Size
 from vidgen.errors import InputError
-from vidgen.imaging import conditions
 from vidgen.inference.model import Model
 from vidgen.inference.session import Session, WorkSize
 from vidgen.media.cameras import LiveFrame
 from vidgen.media.frames import Frame
+from vidgen.media.imaging import conditions
 from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable
+from vidgen.types import Size
 
 log = logging.getLogger(__name__)
 Item = TypeVar("Item")

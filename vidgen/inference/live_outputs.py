@@ -10,9 +10,9 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from fractions import Fraction
 
-from vidgen import durable
 from vidgen.inference.live import Latest, Live, LiveImage
 from vidgen.media.frames import open_sink
+from vidgen.system import durable
 from vidgen.system.threads import BackgroundWriter
 
 log = logging.getLogger(__name__)

@@ -11,8 +11,6 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 import safetensors
 
-from vidgen import config, durable
-from vidgen.data.settings import ConditionSettings
 from vidgen.errors import ConfigError
 from vidgen.inference.backends import choice
 from vidgen.inference.backends.choice import BackendName, Choice
@@ -20,15 +18,16 @@ from vidgen.inference.backends.graphs import TITLES
 from vidgen.inference.backends.preparation import engine_for, open_exported, try_graph, why_torch_is_faster
 from vidgen.inference.facts import Facts
 from vidgen.inference.session import Backend
-from vidgen.scene.footage import Footage
-from vidgen.system import plugins, tuning
-from vidgen.weights.checkpoints import find_files, find_weights
-from vidgen.weights.files import has_tensor
+from vidgen.models.conditions.settings import ConditionSettings
+from vidgen.models.scene.footage import Footage
+from vidgen.models.weights.checkpoints import find_files, find_weights
+from vidgen.models.weights.files import has_tensor
+from vidgen.system import config, durable, plugins, tuning
 
 if TYPE_CHECKING:
-    from vidgen.runtime import Precision, Runtime
-    from vidgen.translators.base import Translator
-    from vidgen.weights.model_file import ModelCard
+    from vidgen.models.runtime import Precision, Runtime
+    from vidgen.models.translators.base import Translator
+    from vidgen.models.weights.model_file import ModelCard
 
 log = logging.getLogger(__name__)
 
@@ -136,8 +135,8 @@ def _of_weights(
 ) -> Parts:
     with tuning.importing_torch():
         from vidgen.inference.backends.pytorch import TorchBackend
-        from vidgen.runtime import Runtime
-        from vidgen.weights.model_file import ModelCard, fill
+        from vidgen.models.runtime import Runtime
+        from vidgen.models.weights.model_file import ModelCard, fill
 
         found, file = find_weights(path, weights)
         card = ModelCard.read(found.metadata, str(file))  # it imports the translators

@@ -21,12 +21,8 @@ from typing import TYPE_CHECKING, Any, ClassVar, Literal, Self
 import numpy as np
 
 import vidgen
-from vidgen import durable
-from vidgen.data.conditions import ConditionBuilder
-from vidgen.data.sequences import check_partners
-from vidgen.data.settings import ConditionSettings, FileInput, Size
 from vidgen.errors import ConfigError, InputError
-from vidgen.imaging import conditions, pixels
+from vidgen.inference.annotation_options import AnnotationOptions
 from vidgen.inference.backends.choice import BackendName, Choice
 from vidgen.inference.backends.graphs import TITLES, GraphBackend
 from vidgen.inference.facts import Facts
@@ -37,7 +33,6 @@ from vidgen.inference.paints import Stroke
 from vidgen.inference.results import TranslatedClip
 from vidgen.inference.session import UNEDITED, Arrays, Backend, Session, WorkSize, at_most, fit, image_array, regions, working_size
 from vidgen.inference.streaming import Destination, LayOut, Translated, generate, reporting, write_frames
-from vidgen.inference.street.annotation_options import AnnotationOptions
 from vidgen.inference.styles import ObjectFeatures, StyleAssignment, object_features
 from vidgen.media.arrays import UNIT_RANGE, ArrayFormat, ValueRange, to_tensor
 from vidgen.media.frames import (
@@ -49,20 +44,25 @@ from vidgen.media.frames import (
     sidecar_path,
     sidecar_place,
 )
+from vidgen.media.imaging import conditions, pixels
 from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable
+from vidgen.media.partners import check_partners
 from vidgen.media.paths import expanded
 from vidgen.media.working import WorkingSource
-from vidgen.scene.footage import Footage
-from vidgen.system import plugins
+from vidgen.models.conditions.builder import ConditionBuilder
+from vidgen.models.conditions.settings import ConditionSettings, FileInput
+from vidgen.models.scene.footage import Footage
+from vidgen.system import durable, plugins
+from vidgen.types import Size
 
 if TYPE_CHECKING:
     from torch import Tensor
 
-    from vidgen.runtime import Precision, Runtime
-    from vidgen.translators.base import Translator
+    from vidgen.models.runtime import Precision, Runtime
+    from vidgen.models.translators.base import Translator
+    from vidgen.models.weights.model_file import ModelCard
     from vidgen.types import Condition
-    from vidgen.weights.model_file import ModelCard
 
 log = logging.getLogger(__name__)
 

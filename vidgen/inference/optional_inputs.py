@@ -16,7 +16,7 @@ from typing import Any, Literal
 
 import numpy as np
 
-from vidgen import durable
+from vidgen.system import durable
 
 Initializer = Literal["dense", "sparse", "none"]
 

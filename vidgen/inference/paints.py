@@ -9,10 +9,10 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from vidgen.data.settings import Size
 from vidgen.errors import ConfigError, printable
 from vidgen.media.images import parse_color
-from vidgen.vid2vid.generators.street_hd.catalog import PAINTS
+from vidgen.models.vid2vid.generators.street_hd.catalog import PAINTS
+from vidgen.types import Size
 
 log = logging.getLogger(__name__)
 

@@ -18,9 +18,9 @@ from typing import Any, TypeVar
 
 import torch
 
-from vidgen.runtime import Runtime
+from vidgen.models.runtime import Runtime
+from vidgen.models.translators.base import Steps
 from vidgen.system.threads import in_order, prefetch
-from vidgen.translators.base import Steps
 from vidgen.types import Condition
 
 Result = TypeVar("Result")

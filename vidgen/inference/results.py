@@ -10,10 +10,10 @@ from vidgen.errors import ConfigError
 from vidgen.inference.facts import Facts
 from vidgen.inference.inputs import FRAMES, Inputs
 from vidgen.inference.streaming import LayOut
-from vidgen.keeping import COLOR, DEPTH, parse_keep
 from vidgen.media.color import SRGB, Color
 from vidgen.media.results import Result, check_keep
 from vidgen.media.working import OpaqueSource, WorkingSource
+from vidgen.system.keeping import COLOR, DEPTH, parse_keep
 
 
 class TranslatedClip:

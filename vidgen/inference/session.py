@@ -15,22 +15,23 @@ from typing import Any, Literal, Protocol, runtime_checkable
 import cv2
 import numpy as np
 
-from vidgen.data.conditions import WHOLE_VIDEO, ConditionBuilder
-from vidgen.data.settings import ConditionSettings, Size
 from vidgen.errors import InputError
-from vidgen.imaging import conditions, pixels
 from vidgen.inference.facts import Facts
 from vidgen.inference.paints import Stroke, brush_for, report_misses, report_unused
 from vidgen.inference.styles import StyleAssignment
 from vidgen.media.color import to_uint8
 from vidgen.media.frames import Frame
+from vidgen.media.geometry.egomotion import EgoMotion
+from vidgen.media.imaging import conditions, pixels
 from vidgen.media.integrity import MAX_PIXELS
 from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable
 from vidgen.media.working import to_levels
-from vidgen.scene.footage import Footage
-from vidgen.scene.texturing import Texturer
-from vidgen.streets.planning.egomotion import EgoMotion
+from vidgen.models.conditions.builder import WHOLE_VIDEO, ConditionBuilder
+from vidgen.models.conditions.settings import ConditionSettings
+from vidgen.models.scene.footage import Footage
+from vidgen.models.scene.texturing import Texturer
+from vidgen.types import Size
 
 Arrays = Mapping[str, np.ndarray]
 """The condition of one moment, by the names of `vidgen.types.Condition`: [1,1,...] each, int64 or float32 in -1..1; [1,...] for

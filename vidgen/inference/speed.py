@@ -17,7 +17,6 @@ from typing import Any
 import numpy as np
 
 from vidgen.errors import ConfigError, VidgenError
-from vidgen.imaging import pixels
 from vidgen.inference.backends import choice
 from vidgen.inference.backends.choice import BackendName
 from vidgen.inference.backends.graphs import TITLES, engine_version
@@ -25,6 +24,7 @@ from vidgen.inference.graph import probe_frames, read_card
 from vidgen.inference.loading import GRAPH_SUFFIX
 from vidgen.inference.model import Model
 from vidgen.media import images
+from vidgen.media.imaging import pixels
 from vidgen.system.cpus import default_threads
 
 log = logging.getLogger(__name__)

@@ -13,18 +13,17 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import numpy as np
 
-from vidgen import durable, progress
-from vidgen.data.settings import Size
+from vidgen.inference.annotation_options import AnnotationOptions
 from vidgen.inference.inputs import Inputs, together
 from vidgen.inference.session import Arrays, Session
-from vidgen.inference.street.annotation_options import AnnotationOptions
 from vidgen.media.color import to_uint8
 from vidgen.media.frames import Frame, FrameSink
-from vidgen.system import cpus
+from vidgen.system import cpus, durable, progress
 from vidgen.system.threads import BackgroundWriter, in_order, prefetch
+from vidgen.types import Size
 
 if TYPE_CHECKING:
-    from vidgen.imaging.smoothing import TemporalSmoother
+    from vidgen.media.imaging.smoothing import TemporalSmoother
 
 
 @dataclass(frozen=True)
@@ -81,7 +80,7 @@ def new_smoother(smoothing: float) -> TemporalSmoother | None:
     """Start a `TemporalSmoother`, whose import takes long, unless its weight is 0."""
     if not smoothing:
         return None
-    from vidgen.imaging.smoothing import TemporalSmoother
+    from vidgen.media.imaging.smoothing import TemporalSmoother
 
     return TemporalSmoother(smoothing)
 

@@ -16,9 +16,9 @@ import cv2
 import numpy as np
 import pydantic
 
-from vidgen import durable
 from vidgen.errors import CheckpointError, ConfigError, InputError
-from vidgen.weights import files
+from vidgen.models.weights import files
+from vidgen.system import durable
 
 LARGE = 1 / 64
 """Minimum share of the image for an object to count as large; small ones have unreliable features."""

@@ -9,8 +9,8 @@ from collections.abc import Callable, Sequence
 
 import numpy as np
 
-from vidgen.imaging.association import box_overlaps
 from vidgen.labeling.detections import FrameDetection
+from vidgen.media.imaging.association import box_overlaps
 
 _KINDS = ("tennis racket", "baseball bat", "golf club", "hockey stick", "guitar", "backpack", "handbag", "suitcase")
 

@@ -18,8 +18,8 @@ from dataclasses import dataclass, field
 import cv2
 import numpy as np
 
-from vidgen.imaging.association import associate, box_overlaps
 from vidgen.labeling.detections import FrameDetection
+from vidgen.media.imaging.association import associate, box_overlaps
 
 _PATIENCE_KEYFRAMES = 2
 """A box is followed for this many keyframes before its first detection, and after its last."""

@@ -9,12 +9,12 @@ from collections.abc import Iterator, Sequence
 import numpy as np
 from einops import rearrange
 
-from vidgen.imaging.conditions import resize_image
 from vidgen.labeling.crops import Box
 from vidgen.labeling.detections import FrameDetection
 from vidgen.media.frames import FrameSource
-from vidgen.networks.owl_vit import SIDE, Candidates
-from vidgen.weights.detector import MIN_SCORE, Detector
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.models.networks.owl_vit import SIDE, Candidates
+from vidgen.models.weights.detector import MIN_SCORE, Detector
 
 SURE_SCORE = 0.2
 """A detection with a lower score is doubtful."""

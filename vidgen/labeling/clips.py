@@ -15,7 +15,6 @@ from typing import Any, get_args
 
 import numpy as np
 
-from vidgen import durable
 from vidgen.errors import ConfigError, InputError
 from vidgen.labeling import writing
 from vidgen.labeling.finding import Finds, open_search, outline_named, track_named
@@ -44,8 +43,9 @@ from vidgen.labeling.writing import LabeledFrame, overlay
 from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource, open_source
 from vidgen.media.labels import LabelTable
 from vidgen.media.places import labels_beside
-from vidgen.weights import hub
-from vidgen.weights.devices import on_device
+from vidgen.models.weights import hub
+from vidgen.models.weights.devices import on_device
+from vidgen.system import durable
 
 __all__ = ["LabeledFrame", "Labeling", "label", "learn", "overlay"]
 

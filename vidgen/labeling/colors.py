@@ -11,7 +11,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.imaging.conditions import resize_image
+from vidgen.media.imaging.conditions import resize_image
 
 _NUM_NEIGHBORS, _REACH = 32, 1 / 16
 """They lie within this share of the shorter side."""

@@ -12,13 +12,13 @@ from typing import Literal
 import numpy as np
 
 from vidgen.errors import InputError
-from vidgen.imaging import drawings, edge_maps
-from vidgen.imaging.conditions import canny_edges
-from vidgen.imaging.drawings import PoseAugmentation
 from vidgen.labeling.estimators import FETCH, PersonFinder
 from vidgen.labeling.painted import frame_label
 from vidgen.labeling.steadying import PointSteadier, Steadiness
 from vidgen.media.frames import FrameSource
+from vidgen.media.imaging import drawings, edge_maps
+from vidgen.media.imaging.conditions import canny_edges
+from vidgen.media.imaging.drawings import PoseAugmentation
 from vidgen.media.keypoints import PointFrame, read_points
 
 log = logging.getLogger(__name__)
@@ -38,7 +38,7 @@ class ConditionSettings:
 
     Attributes:
         kind: what is drawn.
-        low, high, blur: for edges and distance; see `vidgen.imaging.conditions.canny_edges`.
+        low, high, blur: for edges and distance; see `vidgen.media.imaging.conditions.canny_edges`.
         line_width: in pixels.
         all_channels: for a face, draw all 15 channels in five images; otherwise only the edges.
         crop: crop to the face's square, or to the middle of a pose, like the training data of the published models.
@@ -188,7 +188,7 @@ def edge_map_options(edge_network: Path | None) -> edge_maps.EdgeMapOptions:
         return edge_maps.EdgeMapOptions()
     import torch
 
-    from vidgen.weights.pretrained import load_hed
+    from vidgen.models.weights.pretrained import load_hed
 
     network = load_hed(edge_network)
 

@@ -7,7 +7,7 @@ from typing import NamedTuple, TypeVar
 
 import numpy as np
 
-from vidgen.weights.sam import Features, Sam
+from vidgen.models.weights.sam import Features, Sam
 
 Box = tuple[slice, slice]
 Frames = Callable[[int], np.ndarray]

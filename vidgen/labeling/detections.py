@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from vidgen.imaging.association import box_overlaps
+from vidgen.media.imaging.association import box_overlaps
 
 _SAME_BOX_IOU = 0.5
 _NESTED_SHARE = 0.85

@@ -19,12 +19,12 @@ from typing import Any
 import cv2
 import numpy as np
 
-from vidgen import durable
 from vidgen.errors import CheckpointError, MissingExtraError, install_hint
-from vidgen.imaging.association import box_overlaps
-from vidgen.imaging.drawings import NUM_BODY, NUM_FACE, NUM_HAND, Person
 from vidgen.media import paths
+from vidgen.media.imaging.association import box_overlaps
+from vidgen.media.imaging.drawings import NUM_BODY, NUM_FACE, NUM_HAND, Person
 from vidgen.media.keypoints import NUM_LANDMARKS, PointFrame
+from vidgen.system import durable
 from vidgen.system.telemetry import import_openvino
 
 FETCH = "pip download --no-deps mediapipe==0.10.21"

@@ -9,7 +9,6 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
-from vidgen.imaging.conditions import resize_labels
 from vidgen.labeling.absences import Absences
 from vidgen.labeling.box_tracking import box_mask
 from vidgen.labeling.detections import FrameDetection
@@ -20,8 +19,9 @@ from vidgen.labeling.prompts import with_classes
 from vidgen.labeling.search import Search
 from vidgen.labeling.words import Query, warn_of_unchecked_words
 from vidgen.media.frames import FrameSource
+from vidgen.media.imaging.conditions import resize_labels
 from vidgen.media.labels import LabelTable
-from vidgen.weights import hub
+from vidgen.models.weights import hub
 
 log = logging.getLogger(__name__)
 

@@ -1,6 +1,6 @@
 """A small segmentation network on frozen features, which learns from a few painted frames in seconds.
 
-Source: the features are those of a network of `vidgen.networks.feature_maps`; dropping whole feature maps in training
+Source: the features are those of a network of `vidgen.models.networks.feature_maps`; dropping whole feature maps in training
 follows Tompson et al., "Efficient Object Localization Using Convolutional Networks", CVPR 2015 (spatial dropout), here all
 maps of one scale at once; filtering each channel before mixing them follows Chollet, "Xception", CVPR 2017.
 """
@@ -20,19 +20,19 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from vidgen import durable, progress
 from vidgen.errors import CheckpointError
-from vidgen.imaging.conditions import resize_image, resize_labels
-from vidgen.imaging.pixels import normalize
 from vidgen.labeling.colors import by_colors
+from vidgen.media.imaging.conditions import resize_image, resize_labels
+from vidgen.media.imaging.pixels import normalize
 from vidgen.media.labels import LabelTable
-from vidgen.networks.feature_maps import FEATURE_MAPS, LITE0, RESNET18, FeatureNetwork, default_network
-from vidgen.networks.optimizers import uncompiled
+from vidgen.models.networks.feature_maps import FEATURE_MAPS, LITE0, RESNET18, FeatureNetwork, default_network
+from vidgen.models.networks.optimizers import uncompiled
+from vidgen.models.weights import pretrained
+from vidgen.models.weights.devices import current_device, offload, on_device
+from vidgen.models.weights.files import load_into, pack, read_weights
+from vidgen.models.weights.images import packed
+from vidgen.system import durable, progress
 from vidgen.types import Pretrained
-from vidgen.weights import pretrained
-from vidgen.weights.devices import current_device, offload, on_device
-from vidgen.weights.files import load_into, pack, read_weights
-from vidgen.weights.images import packed
 
 log = logging.getLogger(__name__)
 

@@ -13,12 +13,12 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from vidgen.imaging.association import box_overlaps
 from vidgen.labeling.clip_detector import SURE_SCORE, ClipDetector
 from vidgen.labeling.crops import Box
 from vidgen.labeling.detections import FrameDetection
 from vidgen.labeling.identifiers import HEAD, Identifier, estimate_head, search_area, unmatched_owners
-from vidgen.weights.detector import MIN_SCORE
+from vidgen.media.imaging.association import box_overlaps
+from vidgen.models.weights.detector import MIN_SCORE
 
 _MIN_OWNER_PIXELS = 48
 """Of the longer side. Smaller owners are not reported, since nearly every frame of a street would be."""

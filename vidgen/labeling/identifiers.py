@@ -7,9 +7,9 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from vidgen.imaging.association import associate, box_overlaps
 from vidgen.labeling.detections import FrameDetection
 from vidgen.labeling.species import SPECIES
+from vidgen.media.imaging.association import associate, box_overlaps
 
 _UPRIGHT_ASPECT = 1.4
 """Height by width, from which a person's box has the head at its top."""

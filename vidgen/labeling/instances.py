@@ -8,10 +8,10 @@ import cv2
 import numpy as np
 
 from vidgen.errors import InputError
-from vidgen.imaging.areas import FIRST_OBJECT, values_of
-from vidgen.imaging.association import associate, shared_pixels
-from vidgen.imaging.masks import Component, components, distance_to, nearest_filled
-from vidgen.imaging.motion import resized_flow, warp
+from vidgen.media.imaging.areas import FIRST_OBJECT, values_of
+from vidgen.media.imaging.association import associate, shared_pixels
+from vidgen.media.imaging.masks import Component, components, distance_to, nearest_filled
+from vidgen.media.imaging.motion import resized_flow, warp
 from vidgen.media.labels import LabelTable
 
 _MAX_ID = 65535

@@ -12,9 +12,9 @@ from collections.abc import Iterable, Iterator
 import cv2
 import numpy as np
 
-from vidgen import progress
-from vidgen.imaging.motion import fine_flow, reduced, warp
 from vidgen.media.frames import FrameSource
+from vidgen.media.imaging.motion import fine_flow, reduced, warp
+from vidgen.system import progress
 
 _ROWS = 144
 """Frames are compared at this height, to which the pixels below refer."""

@@ -16,10 +16,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from vidgen import progress
 from vidgen.errors import InputError
-from vidgen.imaging.association import box_overlaps
-from vidgen.imaging.motion import reduced, rough_flow
 from vidgen.labeling.box_tracking import BoxTrack, box_mask
 from vidgen.labeling.colors import by_colors
 from vidgen.labeling.crops import Work, run_together
@@ -32,9 +29,12 @@ from vidgen.labeling.refine import refine
 from vidgen.labeling.tracking import CERTAIN, Mask, Tracker, between, mask_in_box, sigmoid
 from vidgen.labeling.writing import LabeledFrame
 from vidgen.media.frames import Frame, FrameSource
+from vidgen.media.imaging.association import box_overlaps
+from vidgen.media.imaging.motion import reduced, rough_flow
 from vidgen.media.labels import LabelTable
-from vidgen.weights import hub
-from vidgen.weights.sam import Sam
+from vidgen.models.weights import hub
+from vidgen.models.weights.sam import Sam
+from vidgen.system import progress
 
 log = logging.getLogger(__name__)
 

@@ -11,15 +11,15 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from vidgen.imaging.areas import connected_to
-from vidgen.imaging.masks import depth_inside, grown, overlap
-from vidgen.imaging.motion import reduced
 from vidgen.labeling.overpainting import is_stroke
 from vidgen.labeling.painted import alignment
 from vidgen.labeling.prompts import Point, Prompt
+from vidgen.media.imaging.areas import connected_to
+from vidgen.media.imaging.masks import depth_inside, grown, overlap
+from vidgen.media.imaging.motion import reduced
 from vidgen.media.label_images import SAME_COLOR_DISTANCE
-from vidgen.weights import hub
-from vidgen.weights.sam import BOTTOM_RIGHT, INSIDE, OUTSIDE, TOP_LEFT, Features, Sam
+from vidgen.models.weights import hub
+from vidgen.models.weights.sam import BOTTOM_RIGHT, INSIDE, OUTSIDE, TOP_LEFT, Features, Sam
 
 _SIDE = 896
 """Pixels of the square in which SAM sees a prompted frame; at the size for tracking, clicks find only parts of objects."""

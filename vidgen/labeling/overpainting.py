@@ -10,14 +10,14 @@ from functools import cached_property
 import cv2
 import numpy as np
 
-from vidgen import progress
 from vidgen.errors import InputError
-from vidgen.imaging.areas import connected_to, values_of
-from vidgen.imaging.masks import depth_inside
 from vidgen.media.frames import Frame, FrameSource
+from vidgen.media.imaging.areas import connected_to, values_of
+from vidgen.media.imaging.masks import depth_inside
 from vidgen.media.label_images import MAX_CLASSES, SAME_COLOR_DISTANCE, channels, codes_of, is_dithered
 from vidgen.media.labels import Color, LabelTable
 from vidgen.media.masks import difference
+from vidgen.system import progress
 
 log = logging.getLogger(__name__)
 

@@ -8,10 +8,10 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from vidgen import progress
-from vidgen.imaging.cuts import find_cuts
 from vidgen.labeling.painted import frame_label
 from vidgen.media.frames import FrameSource
+from vidgen.media.imaging.cuts import find_cuts
+from vidgen.system import progress
 
 log = logging.getLogger(__name__)
 

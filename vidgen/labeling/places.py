@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from vidgen import durable
 from vidgen.media.frames import output_place, sidecar_place
 from vidgen.media.places import finds_path, head_path, table_path
+from vidgen.system import durable
 
 
 def output_places(

@@ -10,13 +10,13 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from vidgen import durable
-from vidgen.imaging.conditions import resize_image, resize_labels
 from vidgen.labeling.painted import frame_label
 from vidgen.media import images
 from vidgen.media.frames import FrameSource
+from vidgen.media.imaging.conditions import resize_image, resize_labels
 from vidgen.media.labels import distinct_colors
 from vidgen.media.places import result_beside
+from vidgen.system import durable
 
 MAX_FRAMES = 6
 """In one picture."""

@@ -11,10 +11,10 @@ import cv2
 import numpy as np
 
 from vidgen.errors import InputError
-from vidgen.imaging.masks import distance_to
 from vidgen.labeling.overpainting import BACKGROUND
 from vidgen.labeling.painted import PaintedFrame, index_at
 from vidgen.media.frames import FrameSource
+from vidgen.media.imaging.masks import distance_to
 from vidgen.media.labels import LabelTable, distinct_colors
 
 Method = Literal["auto", "sam", "dinov2", "head"]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from vidgen.imaging.guided_filter import GuidedFilter
+from vidgen.media.imaging.guided_filter import GuidedFilter
 
 _LEAST_SHARE = 0.02
 

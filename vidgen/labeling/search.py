@@ -11,8 +11,6 @@ from dataclasses import replace
 
 import numpy as np
 
-from vidgen import progress
-from vidgen.imaging.cuts import are_unrelated
 from vidgen.labeling.belongings import belongings_of
 from vidgen.labeling.box_tracking import BoxTrack, BoxTracker, covers, tighten
 from vidgen.labeling.clip_detector import SURE_SCORE, ClipDetector
@@ -25,7 +23,9 @@ from vidgen.labeling.riders import partners_of
 from vidgen.labeling.species import likelier_species
 from vidgen.labeling.words import NotFoundError, Query
 from vidgen.media.frames import FrameSource
-from vidgen.weights.detector import Detector
+from vidgen.media.imaging.cuts import are_unrelated
+from vidgen.models.weights.detector import Detector
+from vidgen.system import progress
 
 log = logging.getLogger(__name__)
 

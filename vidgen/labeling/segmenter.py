@@ -11,11 +11,11 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from vidgen.errors import InputError
+from vidgen.evaluation.metrics.segmentation import Segmenter
 from vidgen.labeling.head import FrameFeatures, train_head, work_size
 from vidgen.media.frames import open_source
 from vidgen.media.labels import LabelTable
 from vidgen.media.numbering import check_same_numbers
-from vidgen.metrics.segmentation import Segmenter
 
 log = logging.getLogger(__name__)
 

@@ -10,8 +10,8 @@ import numpy as np
 import torch
 
 from flow.engines import create_engine
-from vidgen.imaging.drawings import Person
-from vidgen.imaging.pixels import to_tensor
+from vidgen.media.imaging.drawings import Person
+from vidgen.media.imaging.pixels import to_tensor
 from vidgen.media.keypoints import PointFrame
 
 MOTION_HEIGHT = 288

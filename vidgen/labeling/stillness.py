@@ -11,9 +11,9 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.imaging.areas import numbered_areas
-from vidgen.imaging.conditions import resize_image, resize_labels
-from vidgen.imaging.masks import distance_to
+from vidgen.media.imaging.areas import numbered_areas
+from vidgen.media.imaging.conditions import resize_image, resize_labels
+from vidgen.media.imaging.masks import distance_to
 
 _SAME, _CHANGED = 6.0, (15.0, 40.0)
 """Difference, of 255, up to which a pixel looks the same; and from which it has changed at all, and surely."""

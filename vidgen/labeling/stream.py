@@ -11,13 +11,13 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from vidgen.errors import ConfigError, InputError
-from vidgen.imaging.conditions import resize_image
 from vidgen.labeling.conditions import OF_IMAGES, ConditionSettings, draw_image, draw_points, find_people
 from vidgen.labeling.estimators import FETCH
 from vidgen.labeling.head import FrameFeatures, TrainedHead, to_work_size, work_size
 from vidgen.labeling.motion import Evidence, MotionEstimator, flow_confidence
 from vidgen.labeling.refine import refine
 from vidgen.labeling.steadying import PointSteadier
+from vidgen.media.imaging.conditions import resize_image
 from vidgen.media.labels import LabelTable
 
 Prepare = Callable[[np.ndarray], np.ndarray]

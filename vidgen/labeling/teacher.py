@@ -14,13 +14,13 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from vidgen import progress
 from vidgen.labeling.head import FrameFeatures, Lesson, resized, to_work_size, train_head
 from vidgen.labeling.motion import Evidence, MotionEstimator, flow_confidence, sameness
 from vidgen.labeling.refine import refine
 from vidgen.media.frames import FrameSource
 from vidgen.media.labels import LabelTable
-from vidgen.weights import hub
+from vidgen.models.weights import hub
+from vidgen.system import progress
 
 _NUM_FINE_TAPS, _STRIDE = 2, 16
 _MOST_LESSONS, _LEAST_SPACING = 32, 3

@@ -15,12 +15,12 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from vidgen.imaging.areas import box_of
-from vidgen.imaging.conditions import resize_image
-from vidgen.imaging.masks import grown, overlap
-from vidgen.imaging.motion import fine_flow, warp
 from vidgen.labeling.crops import Box, Frames, Request, Work, crop_around, crop_at
-from vidgen.weights.sam import BOTTOM_RIGHT, MAX_POINTERS, TOP_LEFT, Memory, Sam
+from vidgen.media.imaging.areas import box_of
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.media.imaging.masks import grown, overlap
+from vidgen.media.imaging.motion import fine_flow, warp
+from vidgen.models.weights.sam import BOTTOM_RIGHT, MAX_POINTERS, TOP_LEFT, Memory, Sam
 
 CERTAIN = 8.0
 """Logits are clipped to this, so that one key frame cannot outvote the other by any amount."""

@@ -14,7 +14,6 @@ import cv2
 import numpy as np
 
 import vidgen
-from vidgen import durable, progress
 from vidgen.errors import InputError
 from vidgen.labeling.head import DeferredHead, TrainedHead
 from vidgen.labeling.instances import InstanceTracker
@@ -24,6 +23,7 @@ from vidgen.media.label_reports import clip_fingerprint
 from vidgen.media.labels import LabelTable
 from vidgen.media.places import finds_path, head_path, table_path
 from vidgen.media.video import FrameKind
+from vidgen.system import durable, progress
 
 
 @dataclass(frozen=True)

@@ -25,12 +25,11 @@ from typing import Any, Literal
 import av
 import numpy as np
 
-from vidgen import file_types
 from vidgen.errors import DamagedVideoError, InputError, LossyLabelsError, VidgenError, is_memory_short
 from vidgen.media import integrity, paths
 from vidgen.media.color import Color
 from vidgen.media.conversion import Conversion, decoder_of
-from vidgen.system import cpus
+from vidgen.system import cpus, file_types
 
 log = logging.getLogger(__name__)
 

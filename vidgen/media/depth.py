@@ -14,11 +14,11 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from vidgen import durable
 from vidgen.errors import InputError, LossyLabelsError
 from vidgen.media import images, label_arrays, paths
 from vidgen.media.frames import open_source
 from vidgen.media.sources import Frame, FrameSource, cut_range
+from vidgen.system import durable
 
 GRAY, CARLA, CARLA_BGR = "gray", "carla", "carla bgr"
 COLOR_MAPS = {name: getattr(cv2, f"COLORMAP_{name.upper()}") for name in ("inferno", "magma", "plasma", "viridis", "turbo", "jet")}

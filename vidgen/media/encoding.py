@@ -16,13 +16,12 @@ import numpy as np
 from av.filter import Graph
 from av.video.reformatter import VideoReformatter
 
-from vidgen import durable, file_types
 from vidgen.errors import InputError, OutputError
 from vidgen.media import conversion, integrity, tracks
 from vidgen.media.color import BT709, RGB, SRGB, Color
 from vidgen.media.decoding import FrameKind, reason_of
 from vidgen.media.journal import Journal, Packet
-from vidgen.system import cpus
+from vidgen.system import cpus, durable, file_types
 
 log = logging.getLogger(__name__)
 

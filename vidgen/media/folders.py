@@ -15,10 +15,10 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from vidgen import file_types
 from vidgen.errors import InputError
 from vidgen.media import images, paths, video
 from vidgen.media.conversion import log_once
+from vidgen.system import file_types
 from vidgen.system.platforms import quoted
 
 _THUMBNAIL_FOLDER = re.compile(r"_?(thumbs?|thumbnails?|thmbnl)", re.IGNORECASE)

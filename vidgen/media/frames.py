@@ -10,7 +10,6 @@ from collections import Counter
 from fractions import Fraction
 from pathlib import Path
 
-from vidgen import file_types
 from vidgen.errors import InputError
 from vidgen.media import folders, images, integrity, label_arrays, masks_beside, paths
 from vidgen.media.results import write_edited, write_like, write_native
@@ -38,6 +37,7 @@ from vidgen.media.sources import (
     VideoSource,
 )
 from vidgen.media.video import FrameKind, Quality
+from vidgen.system import file_types
 from vidgen.system.platforms import quoted
 
 __all__ = [

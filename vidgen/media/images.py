@@ -19,7 +19,6 @@ import cv2
 import numpy as np
 from PIL import ExifTags, Image, ImageCms, ImageColor, ImageOps, ImageSequence, UnidentifiedImageError
 
-from vidgen import durable, file_types
 from vidgen.errors import InputError, LossyLabelsError
 from vidgen.media import exr, integrity, paths
 from vidgen.media.color import (
@@ -38,6 +37,7 @@ from vidgen.media.color import (
 )
 from vidgen.media.conversion import decode_image, log_once
 from vidgen.media.panoptic import from_bdd_bitmask
+from vidgen.system import durable, file_types
 
 log = logging.getLogger(__name__)
 

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
-from vidgen import durable
+from vidgen.system import durable
 
 _HEADER = struct.Struct("<Qqqq?")
 

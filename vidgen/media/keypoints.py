@@ -13,8 +13,8 @@ from typing import Any
 import numpy as np
 
 from vidgen.errors import InputError
-from vidgen.imaging.drawings import NUM_BODY, NUM_FACE, NUM_HAND, Person
 from vidgen.media import paths
+from vidgen.media.imaging.drawings import NUM_BODY, NUM_FACE, NUM_HAND, Person
 from vidgen.media.numbering import check_same_numbers
 
 log = logging.getLogger(__name__)

@@ -15,10 +15,10 @@ import cv2
 import numpy as np
 
 from vidgen.errors import InputError, LossyLabelsError
-from vidgen.imaging.bars import within_bars
 from vidgen.media import labels
 from vidgen.media.color import BT601, BT709, VIDEO_BLACK, VIDEO_GRAY, VIDEO_RANGES, ycbcr_matrix
 from vidgen.media.frames import Frame
+from vidgen.media.imaging.bars import within_bars
 from vidgen.media.label_images import SAME_COLOR_DISTANCE, channels, codes_of, colors_of, in_words, is_dithered
 from vidgen.media.label_names import family
 from vidgen.media.labels import LabelTable

@@ -24,7 +24,7 @@ from vidgen.media.label_names import UNLABELED, is_street, nearest_classes
 from vidgen.media.labels import IGNORED, LabelTable
 from vidgen.media.panoptic import split_panoptic
 from vidgen.media.places import table_path
-from vidgen.progress import ONCE
+from vidgen.system.progress import ONCE
 
 log = logging.getLogger(__name__)
 

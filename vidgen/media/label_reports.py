@@ -15,10 +15,10 @@ from typing import Any
 
 import pydantic
 
-from vidgen import durable
 from vidgen.errors import InputError
 from vidgen.media import paths, video
 from vidgen.media.frames import FrameSource, open_source, sidecar_path
+from vidgen.system import durable
 
 log = logging.getLogger(__name__)
 

@@ -17,15 +17,14 @@ from typing import Any
 import cv2
 import numpy as np
 
-from vidgen import file_types
 from vidgen.errors import InputError
-from vidgen.imaging.areas import flat_share
-from vidgen.imaging.masks import nearest_filled
-from vidgen.imaging.run_lengths import RunLengths
 from vidgen.media import label_files, paths
 from vidgen.media.conversion import log_once
 from vidgen.media.frames import Frame
 from vidgen.media.images import GRAY_LEVELS
+from vidgen.media.imaging.areas import flat_share
+from vidgen.media.imaging.masks import nearest_filled
+from vidgen.media.imaging.run_lengths import RunLengths
 from vidgen.media.label_images import (
     MAX_CLASSES,
     SAME_COLOR_DISTANCE,
@@ -40,6 +39,7 @@ from vidgen.media.label_images import (
     strips,
 )
 from vidgen.media.panoptic import split_panoptic
+from vidgen.system import file_types
 
 log = logging.getLogger(__name__)
 

@@ -9,8 +9,8 @@ import cv2
 import numpy as np
 
 from vidgen.errors import InputError
-from vidgen.imaging.areas import connected_to
 from vidgen.media import images, paths
+from vidgen.media.imaging.areas import connected_to
 
 log = logging.getLogger(__name__)
 

@@ -10,9 +10,9 @@ from pathlib import Path
 import numpy as np
 
 from vidgen.errors import InputError, LossyLabelsError
-from vidgen.imaging.masks import grown
 from vidgen.media import masks
 from vidgen.media.frames import Frame, FrameSource, MappedSource, open_source
+from vidgen.media.imaging.masks import grown
 from vidgen.media.sources import ArraySource
 
 log = logging.getLogger(__name__)

@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from vidgen.imaging.areas import flat_share
+from vidgen.media.imaging.areas import flat_share
 
 _MAX_RED_CLASS, _VOID = 40, 255
 _MIN_CLASSES = 3

@@ -16,12 +16,12 @@ from typing import Any
 
 import numpy as np
 
-from vidgen.keeping import ALPHA, COLOR, DEPTH, EVERYTHING
 from vidgen.media import exr, images, paths, sinks, tracks
 from vidgen.media.color import RGB, SRGB, Color, NativeImage
 from vidgen.media.sinks import ALPHA_HINT, ANIMATION_SUFFIXES, WITHOUT_ALPHA, FrameSink
 from vidgen.media.sources import Frame, FrameSource
 from vidgen.media.working import WHITE, WorkingSpace, loses_excess, resized, with_excess
+from vidgen.system.keeping import ALPHA, COLOR, DEPTH, EVERYTHING
 from vidgen.system.threads import BackgroundWriter
 
 log = logging.getLogger(__name__)

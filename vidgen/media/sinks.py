@@ -13,7 +13,6 @@ from typing import Any
 
 import numpy as np
 
-from vidgen import durable, file_types
 from vidgen.errors import InputError
 from vidgen.media import exr, images, paths, tracks, video
 from vidgen.media.color import SRGB, Color
@@ -21,6 +20,7 @@ from vidgen.media.delays import GIF_TICK, MAX_FRAME_RATE, MILLISECOND, Delays
 from vidgen.media.journal import Journal, Packet
 from vidgen.media.sources import FrameSource
 from vidgen.media.video import FrameKind, Quality
+from vidgen.system import durable, file_types
 
 log = logging.getLogger(__name__)
 

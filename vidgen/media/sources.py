@@ -18,14 +18,14 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from vidgen import durable
 from vidgen.errors import DamagedVideoError, InputError, LossyLabelsError
-from vidgen.imaging.cuts import are_unrelated
 from vidgen.media import images, label_arrays, paths, tracks, video
 from vidgen.media.color import SRGB, Color
 from vidgen.media.conversion import log_once
+from vidgen.media.imaging.cuts import are_unrelated
 from vidgen.media.sampling import spread_over
 from vidgen.media.video import FrameKind
+from vidgen.system import durable
 
 log = logging.getLogger(__name__)
 

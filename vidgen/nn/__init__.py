@@ -5,12 +5,12 @@ one before it. `vidgen.nn.metrics` has the temporal metrics, and needs torchmetr
 """
 
 from flow.warp import warp
+from vidgen.models.vid2vid.recurrence import Drawing, FrameInputs
 from vidgen.nn.data import ClipDataset
 from vidgen.nn.discriminators import ImageDiscriminator, VideoDiscriminator
 from vidgen.nn.flow_network import FlowNetwork, load_flow_network
 from vidgen.nn.generator import SequentialGenerator, generator_inputs
 from vidgen.nn.losses import TemporalConsistencyLoss, discriminator_loss, flow_loss, generator_loss
-from vidgen.vid2vid.recurrence import Drawing, FrameInputs
 
 __all__ = [
     "ClipDataset",

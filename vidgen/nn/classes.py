@@ -6,17 +6,17 @@ import logging
 from contextlib import suppress
 from pathlib import Path
 
-from vidgen.data.sequences import Sequence, find_sequences, find_table
-from vidgen.data.settings import DataSettings
-from vidgen.data.survey import find_split
 from vidgen.errors import ConfigError, InputError
 from vidgen.media import labels
 from vidgen.media.frames import FrameSource
 from vidgen.media.label_images import MAX_CLASSES
 from vidgen.media.label_recognition import LabelReader, can_read, recognize, sample_frames
 from vidgen.media.labels import LabelTable
-from vidgen.weights.checkpoints import shipped
-from vidgen.weights.model_file import read_card
+from vidgen.models.weights.checkpoints import shipped
+from vidgen.models.weights.model_file import read_card
+from vidgen.training.data.sequences import Sequence, find_sequences, find_table
+from vidgen.training.data.settings import DataSettings
+from vidgen.training.survey import find_split
 
 log = logging.getLogger(__name__)
 

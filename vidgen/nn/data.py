@@ -12,15 +12,16 @@ from torch import Tensor
 from torch.utils.data import Dataset
 
 from flow.engines import create_engine
-from vidgen import config
-from vidgen.data.clips import Clips
-from vidgen.data.sequences import find_sequences
-from vidgen.data.settings import ConditionSettings, DataSettings
-from vidgen.data.survey import find_split
 from vidgen.errors import ConfigError, InputError
 from vidgen.media import paths
 from vidgen.media.labels import LabelTable
+from vidgen.models.conditions.settings import ConditionSettings
 from vidgen.nn.classes import find_classes
+from vidgen.system import config
+from vidgen.training.data.clips import Clips
+from vidgen.training.data.sequences import find_sequences
+from vidgen.training.data.settings import DataSettings
+from vidgen.training.survey import find_split
 
 log = logging.getLogger(__name__)
 

@@ -12,12 +12,12 @@ import torch
 from torch import Tensor, nn
 
 from vidgen.errors import InputError
-from vidgen.networks.discriminators import MultiscaleDiscriminator
-from vidgen.networks.encoding import fold_time, one_hot
-from vidgen.networks.layers import initialize
-from vidgen.networks.losses import DiscriminatorFeatures
+from vidgen.models.networks.discriminators import MultiscaleDiscriminator
+from vidgen.models.networks.encoding import fold_time, one_hot
+from vidgen.models.networks.layers import initialize
+from vidgen.models.networks.losses import DiscriminatorFeatures
+from vidgen.models.vid2vid.blocks.guidance import FLOW_SCALE
 from vidgen.nn.shapes import check_classes, check_clips, check_ids
-from vidgen.vid2vid.blocks.guidance import FLOW_SCALE
 
 _RGB, _FLOW_CHANNELS = 3, 2
 

@@ -12,8 +12,6 @@ import numpy as np
 import torch
 from torch import Tensor, nn
 
-from vidgen import config, durable
-from vidgen.data.settings import ConditionSettings, LabelSettings
 from vidgen.errors import CheckpointError, ConfigError, InputError
 from vidgen.inference.backends.choice import Choice
 from vidgen.inference.backends.pytorch import TorchBackend
@@ -22,19 +20,21 @@ from vidgen.inference.loading import TorchParts, facts_of
 from vidgen.inference.model import Model, load
 from vidgen.inference.session import Backend
 from vidgen.media.labels import LabelTable, plain
+from vidgen.models.conditions.settings import ConditionSettings, LabelSettings
+from vidgen.models.runtime import Runtime
+from vidgen.models.translators import vid2vid
+from vidgen.models.translators.settings import ModelConfig
+from vidgen.models.vid2vid.generators.custom import CustomModel
+from vidgen.models.vid2vid.recurrence import Carry
+from vidgen.models.vid2vid.settings.base import GeneratorSettings
+from vidgen.models.vid2vid.settings.custom import CustomSettings
+from vidgen.models.weights.files import load_into, pack
+from vidgen.models.weights.model_file import ModelCard, read_card
 from vidgen.nn.layers import WRAPPERS, Layer, class_name, detached_copy, layers_of, without_wrappers
 from vidgen.nn.precision import translate
 from vidgen.nn.shapes import check_classes, check_clips, check_ids, check_same_extent
-from vidgen.runtime import Runtime
-from vidgen.translators import vid2vid
-from vidgen.translators.settings import ModelConfig
+from vidgen.system import config, durable
 from vidgen.types import Condition, Input, Output
-from vidgen.vid2vid.generators.custom import CustomModel
-from vidgen.vid2vid.recurrence import Carry
-from vidgen.vid2vid.settings.base import GeneratorSettings
-from vidgen.vid2vid.settings.custom import CustomSettings
-from vidgen.weights.files import load_into, pack
-from vidgen.weights.model_file import ModelCard, read_card
 
 _RGB = 3
 

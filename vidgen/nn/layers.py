@@ -13,7 +13,7 @@ from torch.nn.modules.dropout import _DropoutNd
 from torch.nn.utils.parametrize import type_before_parametrizations
 from torch.overrides import TorchFunctionMode
 
-from vidgen.networks.layers import BatchNorm
+from vidgen.models.networks.layers import BatchNorm
 
 ModuleT = TypeVar("ModuleT", bound=nn.Module)
 

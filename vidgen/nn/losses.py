@@ -10,10 +10,10 @@ from torch import Tensor, nn
 from flow.engines import Engine, create_engine
 from flow.warp import warp
 from vidgen.errors import InputError
-from vidgen.metrics.temporal import reference_motion
-from vidgen.networks.choices import GanObjective
-from vidgen.networks.encoding import fold_time
-from vidgen.networks.losses import DiscriminatorFeatures, feature_matching, masked_l1, multiscale_adversarial
+from vidgen.evaluation.metrics.temporal import reference_motion
+from vidgen.models.networks.choices import GanObjective
+from vidgen.models.networks.encoding import fold_time
+from vidgen.models.networks.losses import DiscriminatorFeatures, feature_matching, masked_l1, multiscale_adversarial
 from vidgen.nn.shapes import check_clips
 
 _MAX_MAGNITUDE = 2.0

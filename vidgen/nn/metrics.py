@@ -14,9 +14,9 @@ from torch import Tensor
 from vidgen.errors import ConfigError, InputError, MissingExtraError, install_hint
 from vidgen.evaluation.look import look_distance_of_moments, look_tokens
 from vidgen.evaluation.measure import evaluate
+from vidgen.evaluation.metrics.score import METRICS, base_of
 from vidgen.evaluation.report import CONSISTENCY, INSPECTED_SCORES, MetricValue
 from vidgen.media.arrays import ArrayFormat, ValueRange
-from vidgen.metrics.score import METRICS, base_of
 
 try:
     from torchmetrics import Metric

@@ -13,10 +13,10 @@ from dataclasses import fields, replace
 import torch
 from torch import Tensor, nn
 
+from vidgen.models.vid2vid.generators.published import PublishedModel
+from vidgen.models.vid2vid.model import Vid2Vid
+from vidgen.models.vid2vid.recurrence import Carry
 from vidgen.types import Condition, Output
-from vidgen.vid2vid.generators.published import PublishedModel
-from vidgen.vid2vid.model import Vid2Vid
-from vidgen.vid2vid.recurrence import Carry
 
 _HALF_TYPES = (torch.float16, torch.bfloat16)
 _CONVOLUTION_DIMS = 4

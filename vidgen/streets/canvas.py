@@ -15,8 +15,9 @@ from typing import Any, NamedTuple, Protocol, TypeVar
 import cv2
 import numpy as np
 
-from vidgen.imaging.precipitation import overlay
-from vidgen.imaging.weather import Weather
+from vidgen.media.geometry.clock import DEFAULT_FPS
+from vidgen.media.imaging.precipitation import overlay
+from vidgen.media.imaging.weather import Weather
 from vidgen.streets.drawing.drawing import Drawing
 from vidgen.streets.drawing.painter import Painter
 from vidgen.streets.filmed.drawing import FilmedDrawing
@@ -27,7 +28,6 @@ from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.lighting.daylight import Daylight
 from vidgen.streets.lighting.stage import Falling, Lighting
 from vidgen.streets.planning.calibration import UNSTATED, StatedCamera
-from vidgen.streets.planning.clock import DEFAULT_FPS
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.planning.planner import Planner
 

@@ -9,10 +9,10 @@ from collections.abc import Iterable
 import cv2
 import numpy as np
 
-from vidgen.imaging.areas import box_of
-from vidgen.imaging.interpolation import interpolated
-from vidgen.imaging.masks import blurred, distance_to
-from vidgen.streets.coordinates import scaling, warped
+from vidgen.media.geometry.coordinates import scaling, warped
+from vidgen.media.imaging.areas import box_of
+from vidgen.media.imaging.interpolation import interpolated
+from vidgen.media.imaging.masks import blurred, distance_to
 
 OPAQUE = 127
 """Of 255. A pixel with more alpha belongs to the silhouette."""

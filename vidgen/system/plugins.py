@@ -9,13 +9,13 @@ Name = Literal["street model", "street library", "scene file", "canvas clips", "
 
 _HOMES: dict[Name, str] = {
     # For `inference`: what a model file becomes if it keeps photos of streets.
-    "street model": "vidgen.inference.street.model:StreetModel",
+    "street model": "vidgen.streets.translation.model:StreetModel",
     "street library": "vidgen.streets.library:Library",
     # For `streets`: the true scene of a generated drive.
     "scene file": "vidgen.data.drives.scene_file:scene_beside",
     # For `training`: the clips that the street renderer makes.
-    "canvas clips": "vidgen.data.canvas_clips:paint_clips",
-    "canvases": "vidgen.data.legacy.canvases:Canvases",
+    "canvas clips": "vidgen.data.canvases.clips:paint_clips",
+    "canvases": "vidgen.data.canvases.photo_pairs:Canvases",
     "ground truth": "vidgen.data.rendered.truth.source:TruthSource",
 }
 

@@ -13,13 +13,13 @@ import cv2
 import numpy as np
 import torch
 
-from vidgen import progress
-from vidgen.data.sequences import Sequence as Clip
-from vidgen.imaging import pixels
-from vidgen.imaging.conditions import pad_to_multiple
-from vidgen.imaging.panels import add_caption, grid
 from vidgen.media.images import write_png
+from vidgen.media.imaging import pixels
+from vidgen.media.imaging.conditions import pad_to_multiple
+from vidgen.media.imaging.panels import add_caption, grid
 from vidgen.media.sampling import spread_over
+from vidgen.system import progress
+from vidgen.training.data.sequences import Sequence as Clip
 from vidgen.training.loop import Trainer
 from vidgen.types import Condition
 

@@ -6,9 +6,9 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from vidgen import progress
 from vidgen.errors import ConfigError
-from vidgen.progress import Update, duration
+from vidgen.system import progress
+from vidgen.system.progress import Update, duration
 
 GRACE_SECONDS = 10.0
 """By which a time limit may be overrun. Starting and saving take seconds that no schedule can give back."""

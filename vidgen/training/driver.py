@@ -7,17 +7,17 @@ from collections.abc import Callable
 from contextlib import closing
 from dataclasses import dataclass, field
 
-from vidgen.data.clips import Clips
 from vidgen.errors import Terminated
+from vidgen.models.weights.model_file import ModelCard
 from vidgen.system.threads import in_order
 from vidgen.training import parallel, run
+from vidgen.training.data.clips import Clips
 from vidgen.training.held_out import HeldOut
 from vidgen.training.loop import Groups, Trainer
 from vidgen.training.recorder import Recorder, StopRequest
 from vidgen.training.settings import RunSettings
 from vidgen.training.timing import Clock, Pace, Pacemaker, StepNumbers, TimeLimit
 from vidgen.types import Stage
-from vidgen.weights.model_file import ModelCard
 
 
 @dataclass

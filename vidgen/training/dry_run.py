@@ -6,12 +6,12 @@ import logging
 from dataclasses import replace
 from typing import Any
 
-from vidgen.data.paired_clips import PairedClips
-from vidgen.data.survey.layout import describe_pair
-from vidgen.progress import duration
+from vidgen.system.progress import duration
+from vidgen.training.data.paired_clips import PairedClips
 from vidgen.training.estimate import available_megabytes, estimate
 from vidgen.training.plan import Plan
 from vidgen.training.preparation import Prepared, build
+from vidgen.training.survey.layout import describe_pair
 from vidgen.training.timing import Forecast
 
 log = logging.getLogger(__name__)

@@ -12,11 +12,11 @@ from typing import Any
 import torch
 from torch import Tensor
 
-from vidgen.data.clips import Clips
-from vidgen.runtime import Runtime
+from vidgen.models.runtime import Runtime
+from vidgen.models.translators.base import Translator
 from vidgen.system import control_groups
+from vidgen.training.data.clips import Clips
 from vidgen.training.settings import RunSettings
-from vidgen.translators.base import Translator
 from vidgen.types import Batch, Stage, Step
 
 _BYTES_PER_TRAINED_PARAMETER = 16

@@ -12,18 +12,23 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from vidgen.data.clips import Clips
-from vidgen.data.excerpts import footage_of
-from vidgen.data.paired_clips import PairedClips
-from vidgen.data.sequences import find_sequences, validation_of
 from vidgen.errors import CheckpointError, ConfigError, InputError
 from vidgen.media import paths
-from vidgen.networks.references import KeptFootage
-from vidgen.progress import duration
+from vidgen.models.networks.references import KeptFootage
+from vidgen.models.translators.base import Translator
+from vidgen.models.weights import checkpoints
+from vidgen.models.weights.checkpoints import Checkpoint
+from vidgen.models.weights.files import Weights
+from vidgen.models.weights.model_file import ModelCard, start_from
 from vidgen.system.platforms import quoted
+from vidgen.system.progress import duration
 from vidgen.training import parallel, run
 from vidgen.training import settings as run_settings
 from vidgen.training.comparison import compare
+from vidgen.training.data.clips import Clips
+from vidgen.training.data.excerpts import footage_of
+from vidgen.training.data.paired_clips import PairedClips
+from vidgen.training.data.sequences import find_sequences, validation_of
 from vidgen.training.driver import Driver
 from vidgen.training.held_out import HeldOut
 from vidgen.training.loop import Groups, Trainer, stage_of
@@ -34,12 +39,7 @@ from vidgen.training.resuming import check_same_classes, check_same_networks, ch
 from vidgen.training.run import Folder
 from vidgen.training.settings import RunSettings
 from vidgen.training.timing import Forecast, Pace, TimeLimit, differ_in_cost
-from vidgen.translators.base import Translator
 from vidgen.types import Batch
-from vidgen.weights import checkpoints
-from vidgen.weights.checkpoints import Checkpoint
-from vidgen.weights.files import Weights
-from vidgen.weights.model_file import ModelCard, start_from
 
 log = logging.getLogger(__name__)
 

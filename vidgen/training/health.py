@@ -5,15 +5,15 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-from vidgen import durable
 from vidgen.errors import CheckpointError, InputError, PartialFailure, VidgenError, printable
+from vidgen.models.weights import checkpoints
+from vidgen.models.weights.checkpoints import Checkpoint
+from vidgen.models.weights.model_file import ModelCard
+from vidgen.system import durable
 from vidgen.training import run
 from vidgen.training import settings as run_settings
 from vidgen.training.history import read_history
 from vidgen.training.run import Folder
-from vidgen.weights import checkpoints
-from vidgen.weights.checkpoints import Checkpoint
-from vidgen.weights.model_file import ModelCard
 
 _WHOLE = "whole"
 

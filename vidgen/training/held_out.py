@@ -7,13 +7,13 @@ from collections.abc import Mapping
 import torch
 from torch import Tensor, nn
 
-from vidgen.data.clips import Clips
-from vidgen.data.sequences import find_sequences
-from vidgen.data.settings import DataSettings
-from vidgen.metrics.features import feature_distance, unit_features
+from vidgen.models.networks.feature_distance import feature_distance, unit_features
+from vidgen.models.weights import pretrained
+from vidgen.training.data.clips import Clips
+from vidgen.training.data.sequences import find_sequences
+from vidgen.training.data.settings import DataSettings
 from vidgen.training.loop import Trainer
 from vidgen.types import Condition, Input, Pretrained
-from vidgen.weights import pretrained
 
 MAX_SEQUENCES = 4
 MAX_FRAMES = 16

@@ -20,16 +20,16 @@ from torch import Tensor, nn
 from torch.optim.swa_utils import AveragedModel, get_ema_multi_avg_fn
 
 from vidgen.errors import CheckpointError, ConfigError, TrainingError, is_out_of_memory
-from vidgen.networks.optimizers import uncompiled
-from vidgen.networks.optional import optional_weights
-from vidgen.runtime import Runtime
+from vidgen.models.networks.optimizers import uncompiled
+from vidgen.models.networks.optional import optional_weights
+from vidgen.models.runtime import Runtime
+from vidgen.models.translators.base import Networks, Translator
+from vidgen.models.weights import checkpoints
+from vidgen.models.weights.checkpoints import NUM_AVERAGED, Checkpoint, Progress
+from vidgen.models.weights.files import load_into
 from vidgen.training import parallel
 from vidgen.training.muon import MOMENTUM, Muon
-from vidgen.translators.base import Networks, Translator
 from vidgen.types import Batch, Losses, OptimizerName, Output, Phase, Stage, Step
-from vidgen.weights import checkpoints
-from vidgen.weights.checkpoints import NUM_AVERAGED, Checkpoint, Progress
-from vidgen.weights.files import load_into
 
 Groups = Sequence[tuple[range, Batch]]
 """Positions in the batch of an update, and the clips there, for one process."""

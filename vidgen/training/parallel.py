@@ -19,7 +19,7 @@ from torch import Tensor, nn
 from torch.nn.parallel import DistributedDataParallel
 
 from vidgen.errors import ConfigError, TrainingError
-from vidgen.translators.base import Networks, Translator
+from vidgen.models.translators.base import Networks, Translator
 from vidgen.types import Batch, Losses, Output, Phase, Step
 
 

@@ -9,12 +9,12 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from vidgen.data.survey import Survey
-from vidgen.runtime import Precision
+from vidgen.models.runtime import Precision
+from vidgen.models.translators.settings import ModelConfig
 from vidgen.training import settings as run_settings
 from vidgen.training.recipes import Recipe, recipe_for
 from vidgen.training.settings import RunSettings
-from vidgen.translators.settings import ModelConfig
+from vidgen.training.survey import Survey
 
 
 @dataclass(frozen=True)

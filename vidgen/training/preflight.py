@@ -8,17 +8,18 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
-from vidgen import config, translators
-from vidgen.data import shards
-from vidgen.data.sequences import Sequence as Clip
-from vidgen.data.sequences import find_table, match_sequences
 from vidgen.errors import CheckpointError, ConfigError, InputError, VidgenError
 from vidgen.media import labels, paths
 from vidgen.media.label_names import is_street, nearest_classes
 from vidgen.media.label_recognition import likelier_table
 from vidgen.media.sampling import spread_over
+from vidgen.models import translators
+from vidgen.models.weights.required_files import VGG19_FILE, VGG19_NETWORKS, located, missing_file
+from vidgen.system import config
+from vidgen.training.data import shards
+from vidgen.training.data.sequences import Sequence as Clip
+from vidgen.training.data.sequences import find_table, match_sequences
 from vidgen.training.settings import RunSettings, load_run_config
-from vidgen.weights.required_files import VGG19_FILE, VGG19_NETWORKS, located, missing_file
 
 log = logging.getLogger(__name__)
 

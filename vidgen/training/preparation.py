@@ -14,33 +14,33 @@ import torch
 from flow.engines import Engine, create_engine
 from flow.engines import describe as describe_engine
 from flow.errors import FlowError
-from vidgen import translators
-from vidgen.data.clips import Clips
-from vidgen.data.excerpts import excerpts
-from vidgen.data.paired_clips import PairedClips
-from vidgen.data.reference_flow import CachedFlow, FlowFiles
-from vidgen.data.rendered_sources import Canvases
-from vidgen.data.sequences import Sequence as ClipSequence
-from vidgen.data.sequences import find_classes, find_sequences, find_table
-from vidgen.data.survey.pair_checks import check_pairs
 from vidgen.errors import ConfigError, VidgenError
 from vidgen.media.labels import LabelTable
-from vidgen.networks.features import Vgg19Features
-from vidgen.runtime import Runtime
+from vidgen.models import translators
+from vidgen.models.networks.features import Vgg19Features
+from vidgen.models.runtime import Runtime
+from vidgen.models.translators.base import Networks, Translator
+from vidgen.models.weights import checkpoints, pretrained
+from vidgen.models.weights.model_file import read_card
 from vidgen.system import plugins
 from vidgen.system.threads import in_order
 from vidgen.training import parallel, preflight, run
 from vidgen.training import settings as run_settings
+from vidgen.training.data.clips import Clips
+from vidgen.training.data.excerpts import excerpts
+from vidgen.training.data.paired_clips import PairedClips
+from vidgen.training.data.reference_flow import CachedFlow, FlowFiles
+from vidgen.training.data.rendered_sources import Canvases
+from vidgen.training.data.sequences import Sequence as ClipSequence
+from vidgen.training.data.sequences import find_classes, find_sequences, find_table
 from vidgen.training.loop import Groups, LoopSettings
 from vidgen.training.plan import Plan
 from vidgen.training.resuming import check_same_classes
 from vidgen.training.run import Folder
 from vidgen.training.settings import FlowSettings, RunSettings
+from vidgen.training.survey.pair_checks import check_pairs
 from vidgen.training.timing import Pace, TimeLimit, measure
-from vidgen.translators.base import Networks, Translator
 from vidgen.types import Stage
-from vidgen.weights import checkpoints, pretrained
-from vidgen.weights.model_file import read_card
 
 log = logging.getLogger(__name__)
 

@@ -14,18 +14,18 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from vidgen import config, file_types
-from vidgen.data.settings import DataSettings
-from vidgen.data.sizes import flow_size, nearest_size
-from vidgen.data.survey import Survey, survey
-from vidgen.data.survey.layout import describe_pair, describe_unread
-from vidgen.data.wildcards import is_expanded
 from vidgen.errors import ConfigError, InputError
 from vidgen.media import paths
-from vidgen.scene.footage import MAX_GROUP
-from vidgen.streets.roles import OBJECTS, Role, role_of
+from vidgen.media.label_roles import OBJECTS, Role, role_of
+from vidgen.models.scene.footage import MAX_GROUP
+from vidgen.models.translators.settings import ModelConfig
+from vidgen.system import config, file_types
+from vidgen.training.data.settings import DataSettings
+from vidgen.training.data.sizes import flow_size, nearest_size
+from vidgen.training.data.wildcards import is_expanded
 from vidgen.training.settings import REDUCES_FRAMES, RunSettings, run_schema
-from vidgen.translators.settings import ModelConfig
+from vidgen.training.survey import Survey, survey
+from vidgen.training.survey.layout import describe_pair, describe_unread
 
 log = logging.getLogger(__name__)
 

@@ -23,16 +23,19 @@ from rich.progress import BarColumn, MofNCompleteColumn, TextColumn, TimeElapsed
 from rich.progress import Progress as Bar
 from torch import Tensor
 
-from vidgen import durable
-from vidgen.data.clips import Clips
 from vidgen.errors import MissingExtraError, install_hint
-from vidgen.imaging.panels import add_caption, grid
-from vidgen.imaging.pixels import to_pixels
 from vidgen.media import images
 from vidgen.media.frames import open_sink
-from vidgen.progress import duration
+from vidgen.media.imaging.panels import add_caption, grid
+from vidgen.media.imaging.pixels import to_pixels
+from vidgen.models.weights import checkpoints
+from vidgen.models.weights.files import pack
+from vidgen.models.weights.model_file import ModelCard
+from vidgen.system import durable
+from vidgen.system.progress import duration
 from vidgen.training import parallel
 from vidgen.training.accuracy import AccuracyMonitor
+from vidgen.training.data.clips import Clips
 from vidgen.training.held_out import HeldOut, in_use
 from vidgen.training.history import read_history
 from vidgen.training.loop import StepRecord, Trainer
@@ -40,9 +43,6 @@ from vidgen.training.run import Folder
 from vidgen.training.settings import RunSettings
 from vidgen.training.timing import Clock, Pace, TimeLimit
 from vidgen.types import Batch
-from vidgen.weights import checkpoints
-from vidgen.weights.files import pack
-from vidgen.weights.model_file import ModelCard
 
 log = logging.getLogger(__name__)
 

@@ -8,17 +8,17 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from vidgen.data.clips import Clips
 from vidgen.errors import CheckpointError
 from vidgen.media import paths
 from vidgen.media.labels import LabelTable
+from vidgen.models.weights.model_file import ModelCard
 from vidgen.training import run
 from vidgen.training import settings as run_settings
+from vidgen.training.data.clips import Clips
 from vidgen.training.loop import stage_of
 from vidgen.training.run import Folder
 from vidgen.training.settings import RunSettings
 from vidgen.types import Stage
-from vidgen.weights.model_file import ModelCard
 
 log = logging.getLogger(__name__)
 

@@ -17,24 +17,25 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from vidgen import config, durable, translators
-from vidgen.data.clips import Clips
-from vidgen.durable.inputs import InputFiles
 from vidgen.errors import ConfigError, InputError, OutputError, Unfinished, printable
 from vidgen.media import paths
 from vidgen.media.label_names import lineage
 from vidgen.media.labels import LabelTable
+from vidgen.models import translators
+from vidgen.models.translators.base import Networks, Translator
+from vidgen.models.translators.settings import DataFacts
+from vidgen.models.weights import checkpoints
+from vidgen.models.weights.checkpoints import Checkpoint
+from vidgen.models.weights.files import Weights, pack
+from vidgen.models.weights.model_file import ModelCard
+from vidgen.system import config, durable
+from vidgen.system.durable.inputs import InputFiles
+from vidgen.training.data.clips import Clips
 from vidgen.training.history import read_history
 from vidgen.training.loop import rescaled
 from vidgen.training.plan import Plan
 from vidgen.training.settings import OWN_FOLDER, SHOTS, RunSettings, load_run_config
-from vidgen.translators.base import Networks, Translator
-from vidgen.translators.settings import DataFacts
 from vidgen.types import Stage
-from vidgen.weights import checkpoints
-from vidgen.weights.checkpoints import Checkpoint
-from vidgen.weights.files import Weights, pack
-from vidgen.weights.model_file import ModelCard
 
 
 def follow_data(settings: RunSettings, table: LabelTable | None, size: tuple[int, int]) -> RunSettings:

@@ -13,12 +13,13 @@ from typing import Annotated, Any, ClassVar, Literal, Self, TypeVar
 
 from pydantic import BeforeValidator, Field, create_model
 
-from vidgen import config, translators
-from vidgen.config import Settings
-from vidgen.data.nvidia import with_nvidia_folders
-from vidgen.data.settings import DataSettings
 from vidgen.errors import ConfigError
-from vidgen.networks.feature_maps import LITE0
+from vidgen.models import translators
+from vidgen.models.networks.feature_maps import LITE0
+from vidgen.system import config
+from vidgen.system.config import Settings
+from vidgen.training.data.nvidia import with_nvidia_folders
+from vidgen.training.data.settings import DataSettings
 from vidgen.types import OptimizerName
 
 log = logging.getLogger(__name__)

@@ -19,12 +19,12 @@ from typing import Any
 
 import torch
 
-from vidgen.progress import Update
-from vidgen.runtime import Runtime
+from vidgen.models.runtime import Runtime
+from vidgen.models.translators.base import Networks, Translator
+from vidgen.system.progress import Update
 from vidgen.training import parallel
 from vidgen.training.deadline import Deadline
 from vidgen.training.loop import Groups, LoopSettings, Observer, StepRecord, Trainer
-from vidgen.translators.base import Networks, Translator
 from vidgen.types import Stage
 
 log = logging.getLogger(__name__)

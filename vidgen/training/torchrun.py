@@ -12,12 +12,12 @@ import time
 from pathlib import Path
 from typing import Any
 
-from vidgen.data.clips import Clips
-from vidgen.data.sequences import find_sequences, find_table
 from vidgen.errors import ConfigError, Terminated, TrainingError
 from vidgen.system import cpus
 from vidgen.training import run
 from vidgen.training import settings as run_settings
+from vidgen.training.data.clips import Clips
+from vidgen.training.data.sequences import find_sequences, find_table
 from vidgen.training.run import Folder
 
 log = logging.getLogger(__name__)

@@ -1,6 +1,6 @@
 """The way into a training: survey the data, plan, and run the plan.
 
-paths ─► `vidgen.data.survey` ─► `plan` ─► `preparation` ─► `execution`, or `dry_run`
+paths ─► `vidgen.training.survey` ─► `plan` ─► `preparation` ─► `execution`, or `dry_run`
 """
 
 from __future__ import annotations
@@ -13,9 +13,9 @@ from typing import Any
 
 import torch
 
-from vidgen.data.survey import PhotosError, Survey, survey
 from vidgen.errors import CheckpointError, ConfigError
-from vidgen.runtime import Precision, Runtime
+from vidgen.models.runtime import Precision, Runtime
+from vidgen.models.weights.model_file import read_card
 from vidgen.training import parallel, preflight, recipes, run
 from vidgen.training import settings as run_settings
 from vidgen.training.deadline import preparing_within
@@ -26,8 +26,8 @@ from vidgen.training.preparation import prepare, problems
 from vidgen.training.recipes import Recipe
 from vidgen.training.run import Folder
 from vidgen.training.settings import RunSettings
+from vidgen.training.survey import PhotosError, Survey, survey
 from vidgen.training.torchrun import result_in, run_under_torchrun
-from vidgen.weights.model_file import read_card
 
 _RUNS = Path("runs")
 _RENDEZVOUS_HINT = "use `rendezvous` HOST:PORT, with one of the machines as HOST"

@@ -18,10 +18,10 @@ import numpy as np
 from vidgen.data.drives.road_users import DENSITIES, RoadUser, RoadUsers
 from vidgen.data.drives.roads import BLOCK_M, LAYOUTS, Route
 from vidgen.data.drives.solids import TABLE, Solid, join, render
-from vidgen.data.label_errors import trembling
 from vidgen.errors import InputError
-from vidgen.streets.coordinates import scaling
-from vidgen.streets.planning.pinhole import Pinhole, Pose, rotation_by
+from vidgen.media.geometry.coordinates import scaling
+from vidgen.media.geometry.pinhole import Pinhole, Pose, rotation_by
+from vidgen.training.data.label_errors import trembling
 
 __all__ = ["TABLE", "Drive", "DriveFrame", "RoadUser"]
 
@@ -37,7 +37,7 @@ _TREMBLE_CELL_PX = 10
 
 @dataclass(frozen=True)
 class DriveFrame:
-    """A frame and its truth; `vidgen.streets.planning.pinhole` explains poses.
+    """A frame and its truth; `vidgen.media.geometry.pinhole` explains poses.
 
     Attributes:
         labels: the classes of `TABLE`, uint8 [H,W].

@@ -13,13 +13,13 @@ import numpy as np
 from vidgen.data.drives.fixtures import Prop, Strip
 from vidgen.data.drives.roads import BLOCK_M, Route
 from vidgen.data.drives.solids import TABLE, Solid, rectangle
+from vidgen.media.label_roles import Role, roles_of
 from vidgen.streets.planning.world.curbs import Curb
 from vidgen.streets.planning.world.fronts import Front
 from vidgen.streets.planning.world.plates import Plate, moment_box, silhouette_of
 from vidgen.streets.planning.world.stretches import MAX_SKEW, Stretch
 from vidgen.streets.planning.world.view import direction_of, heading_of, right_of
 from vidgen.streets.planning.world.walls import Wall
-from vidgen.streets.roles import Role, roles_of
 
 _ROLES = roles_of(TABLE.names)
 _IDS_PER_BLOCK = 2**12

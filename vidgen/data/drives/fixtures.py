@@ -8,7 +8,7 @@ from typing import Literal
 import numpy as np
 
 from vidgen.data.drives.solids import Solid, join, loft
-from vidgen.streets.planning.pinhole import Pose
+from vidgen.media.geometry.pinhole import Pose
 
 
 @dataclass(frozen=True)

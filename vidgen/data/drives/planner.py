@@ -20,25 +20,25 @@ from vidgen.data.drives.block_map import BlockMap, Post
 from vidgen.data.drives.road_users import RoadUser
 from vidgen.data.drives.solids import TABLE, Solid, join
 from vidgen.data.drives.spans import NOTHING, Hits, Runs
-from vidgen.imaging.masks import Component
-from vidgen.imaging.run_lengths import RunLengths
+from vidgen.media.geometry.camera import CameraStep, Rotation
+from vidgen.media.geometry.coordinates import scaling
+from vidgen.media.geometry.egomotion import Geometry
+from vidgen.media.geometry.pinhole import Pose, rotation_by
+from vidgen.media.imaging.masks import Component
+from vidgen.media.imaging.run_lengths import RunLengths
 from vidgen.media.label_names import nearest_classes
-from vidgen.streets.camera import CameraStep, Rotation
+from vidgen.media.label_roles import NO_CLASS, roles_of
 from vidgen.streets.canvas import Canvas, PaintedCanvas
-from vidgen.streets.coordinates import scaling
 from vidgen.streets.library import fleet
 from vidgen.streets.planning.bodies import body_of_size
-from vidgen.streets.planning.egomotion import Geometry
 from vidgen.streets.planning.figures.kinds import BY_CLASS, PEDESTRIAN
 from vidgen.streets.planning.occlusion import near_to_far
-from vidgen.streets.planning.pinhole import Pose, rotation_by
 from vidgen.streets.planning.plan import Figure, Plan, Vehicle
 from vidgen.streets.planning.world.fixtures import Fixture
 from vidgen.streets.planning.world.stretches import Stretch
 from vidgen.streets.planning.world.survey import World
 from vidgen.streets.planning.world.view import View, above, direction_of
 from vidgen.streets.planning.world.walls import Panel, Wall
-from vidgen.streets.roles import NO_CLASS, roles_of
 
 _SKY, _TERRAIN, _PAINT, _BICYCLE = map(TABLE.names.index, ("sky", "terrain", "lane marking", "bicycle"))
 _SHOWN = (

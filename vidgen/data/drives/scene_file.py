@@ -13,7 +13,6 @@ from pathlib import Path
 import numpy as np
 import pydantic
 
-from vidgen import durable
 from vidgen.data.drives import TABLE, Drive
 from vidgen.data.drives.planner import has_classes_of_drives
 from vidgen.data.drives.scene_planner import ScenePlanner
@@ -23,6 +22,7 @@ from vidgen.media.label_recognition import table_beside
 from vidgen.media.labels import LabelTable
 from vidgen.media.places import scene_path
 from vidgen.streets.library import Library
+from vidgen.system import durable
 
 FORMAT, VERSION = "vidgen-scene", 1
 _MAX_BYTES = 1 << 16

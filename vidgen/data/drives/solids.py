@@ -10,8 +10,8 @@ import numpy as np
 from numpy.typing import ArrayLike
 
 from vidgen.media import labels
+from vidgen.media.geometry.pinhole import NEAR_M, Pose
 from vidgen.streets.drawing.rasterizer import FAR_M, rasterize
-from vidgen.streets.planning.pinhole import NEAR_M, Pose
 
 TABLE = labels.named("cityscapes_lanes")
 _CLIP_M = 1.5 * NEAR_M

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from vidgen.data.drives.solids import facing_pieces
-from vidgen.imaging.masks import Component
+from vidgen.media.imaging.masks import Component
 
 NOTHING = -1
 _MAX_RUN_PX = 16

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.imaging.motion import stays_inside, warp
+from vidgen.media.imaging.motion import stays_inside, warp
 from vidgen.streets.canvas import PaintedCanvas
 
 _NEARER = 0.7

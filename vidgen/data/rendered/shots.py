@@ -13,8 +13,8 @@ from vidgen.data.drives import Drive
 from vidgen.data.drives.planner import paint
 from vidgen.data.drives.roads import LAYOUTS
 from vidgen.data.rendered.pairs import Hood, Pair, pairs_of
-from vidgen.imaging.conditions import middle_of_aspect, resize_labels
 from vidgen.media.frames import FrameSource
+from vidgen.media.imaging.conditions import middle_of_aspect, resize_labels
 from vidgen.media.label_recognition import LabelReader
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.library import Library

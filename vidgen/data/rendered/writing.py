@@ -12,8 +12,6 @@ import numpy as np
 import torch
 
 from flow.files import write_flow
-from vidgen import durable, progress
-from vidgen.data.rendered import files
 from vidgen.data.rendered.pairs import Pair
 from vidgen.data.rendered.shots import GeneratedShot, LabeledShot
 from vidgen.errors import InputError
@@ -23,6 +21,8 @@ from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable
 from vidgen.media.places import table_path
 from vidgen.streets.library import Library
+from vidgen.system import durable, progress
+from vidgen.training.data import rendered_drives as files
 
 log = logging.getLogger(__name__)
 

@@ -15,8 +15,8 @@ from typing import NamedTuple
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
+from vidgen.evaluation.metrics.cells import dot, length, neighbors
 from vidgen.evaluation.objects.views import View
-from vidgen.metrics.cells import dot, length, neighbors
 
 MIN_AREA = 0.001
 """Of the frame; a smaller view is followed, but not judged."""

@@ -19,7 +19,7 @@ from vidgen.evaluation.objects.regions import find_regions
 from vidgen.evaluation.objects.views import View, Viewer
 from vidgen.evaluation.report import Crop, Finding, FollowedObject
 from vidgen.evaluation.severity import severity_of, spoiled_share
-from vidgen.imaging.motion import resized_flow
+from vidgen.media.imaging.motion import resized_flow
 
 ENLARGEMENT = 2
 """Times the size of the inspection, at which objects are looked at."""

@@ -7,8 +7,8 @@ from typing import NamedTuple
 
 import numpy as np
 
-from vidgen.imaging.areas import values_of
-from vidgen.imaging.masks import Component, components
+from vidgen.media.imaging.areas import values_of
+from vidgen.media.imaging.masks import Component, components
 from vidgen.media.label_names import family, lineage
 
 MIN_AREA = 0.0005

@@ -7,10 +7,10 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
+from vidgen.evaluation.metrics.cells import length
 from vidgen.evaluation.objects.regions import Region
-from vidgen.imaging.masks import Component
-from vidgen.imaging.motion import stays_inside, warp
-from vidgen.metrics.cells import length
+from vidgen.media.imaging.masks import Component
+from vidgen.media.imaging.motion import stays_inside, warp
 
 NUM_TONES = 4
 NUM_STRIPS = 16

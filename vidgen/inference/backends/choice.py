@@ -20,11 +20,10 @@ from typing import Any, Literal
 import numpy as np
 
 import vidgen
-from vidgen import durable
 from vidgen.errors import OutputError
 from vidgen.inference.backends.graphs import TITLES, EngineName, GraphBackend, GraphStep, engine_version
 from vidgen.inference.graph import probe_frames, probe_inputs, with_time
-from vidgen.system import cpus
+from vidgen.system import cpus, durable
 
 log = logging.getLogger(__name__)
 

@@ -261,7 +261,7 @@ class GraphBackend:
 
 
 def _halved(frames: np.ndarray) -> np.ndarray:
-    """[K,C,H,W] at half the size, as `vidgen.networks.layers.halve` does."""
+    """[K,C,H,W] at half the size, as `vidgen.models.networks.layers.halve` does."""
     padded = np.pad(frames, ((0, 0), (0, 0), (1, 1), (1, 1)))
     counts = np.pad(np.ones(frames.shape[-2:], frames.dtype), 1)
     height, width = frames.shape[-2:]

@@ -12,10 +12,10 @@ from vidgen.inference.backends import choice
 from vidgen.inference.backends.choice import BackendName, Choice
 from vidgen.inference.backends.graphs import TITLES, EngineName, GraphBackend, engine_version, require_engine
 from vidgen.inference.graph import read_card
-from vidgen.weights.files import has_tensor
+from vidgen.models.weights.files import has_tensor
 
 if TYPE_CHECKING:
-    from vidgen.runtime import Precision
+    from vidgen.models.runtime import Precision
 
 log = logging.getLogger(__name__)
 

@@ -10,8 +10,8 @@ import numpy as np
 import torch
 
 from vidgen.inference import pipeline
-from vidgen.runtime import Runtime
-from vidgen.translators.base import Steps, Translator
+from vidgen.models.runtime import Runtime
+from vidgen.models.translators.base import Steps, Translator
 from vidgen.types import Condition
 
 log = logging.getLogger(__name__)

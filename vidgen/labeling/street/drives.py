@@ -13,11 +13,7 @@ import cv2
 import numpy as np
 
 import vidgen
-from vidgen import durable, progress
 from vidgen.errors import InputError
-from vidgen.imaging.areas import FIRST_OBJECT, values_of
-from vidgen.imaging.conditions import resize_image
-from vidgen.imaging.writing import NUM_STILLS, SHORTEST_SCENE
 from vidgen.labeling.painted import frame_label
 from vidgen.labeling.parts import find_parts
 from vidgen.labeling.street.classes import TABLE
@@ -27,9 +23,13 @@ from vidgen.labeling.street.labels import StreetLabels, shows_street
 from vidgen.labeling.street.network import work_size
 from vidgen.labeling.writing import LabeledFrame, label_files
 from vidgen.media.frames import FrameSource, sidecar_path
+from vidgen.media.imaging.areas import FIRST_OBJECT, values_of
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.media.imaging.writing import NUM_STILLS, SHORTEST_SCENE
 from vidgen.media.label_reports import clip_fingerprint
 from vidgen.media.places import table_path
 from vidgen.media.sampling import spread_over
+from vidgen.system import durable, progress
 
 log = logging.getLogger(__name__)
 

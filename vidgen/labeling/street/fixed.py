@@ -13,12 +13,12 @@ import cv2
 import numpy as np
 
 from vidgen.errors import InputError
-from vidgen.imaging.conditions import resize_image
-from vidgen.imaging.masks import components, grown
-from vidgen.imaging.writing import MARGIN, edges_of, find_writing, lasting_gradient
 from vidgen.labeling.street.classes import EGO_VEHICLE, SKY
 from vidgen.labeling.street.labels import StreetLabels
 from vidgen.labeling.street.network import work_size
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.media.imaging.masks import components, grown
+from vidgen.media.imaging.writing import MARGIN, edges_of, find_writing, lasting_gradient
 
 _LEAST_STILLS = 3
 _DARK_LEVELS = 50

@@ -14,14 +14,14 @@ from itertools import pairwise
 import numpy as np
 
 from vidgen.errors import InputError
-from vidgen.imaging.conditions import resize_labels
-from vidgen.imaging.motion import warp
 from vidgen.labeling.street.classes import EGO_VEHICLE, KNOWN
 from vidgen.labeling.street.labels import StreetLabels
 from vidgen.labeling.street.motion import View, chained, moved_numbers
 from vidgen.labeling.street.network import StreetNetwork
 from vidgen.labeling.street.objects import Objects, ObjectTracker
 from vidgen.labeling.street.outlines import outlined
+from vidgen.media.imaging.conditions import resize_labels
+from vidgen.media.imaging.motion import warp
 
 KEY_INTERVAL = 4
 """Frames from one key frame to the next."""

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from vidgen.imaging.areas import FIRST_OBJECT
 from vidgen.labeling.street.classes import EGO_VEHICLE, LANE_MARKING, ROAD
+from vidgen.media.imaging.areas import FIRST_OBJECT
 
 _LOWEST, _LEAST_ROAD = 0.2, 0.1
 """Of the lowest fifth of an image without the hood, a tenth is road, even behind a truck or if the camera is tilted up."""

@@ -7,10 +7,10 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.imaging.conditions import resize_image
-from vidgen.imaging.masks import blurred
-from vidgen.imaging.motion import fine_flow, resized_flow, stays_inside, warp
 from vidgen.labeling.street.network import CELL_PIXELS, work_size
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.media.imaging.masks import blurred
+from vidgen.media.imaging.motion import fine_flow, resized_flow, stays_inside, warp
 
 _TOLERATED_LEVELS = 14.0
 """Difference of colors along the flow at which trust falls to 1/e."""

@@ -18,10 +18,10 @@ from safetensors.torch import load_file
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from vidgen.imaging.conditions import resize_image
-from vidgen.imaging.pixels import to_tensor
 from vidgen.labeling.street.classes import KNOWN
-from vidgen.weights import hub
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.media.imaging.pixels import to_tensor
+from vidgen.models.weights import hub
 
 HEAD_FILE = Path(__file__).with_name("head.safetensors")
 PATCH_PIXELS = 16

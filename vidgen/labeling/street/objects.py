@@ -6,10 +6,10 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from vidgen.imaging.areas import FIRST_OBJECT
-from vidgen.imaging.association import associate, box_overlaps, mask_overlaps
-from vidgen.imaging.masks import Component, components, nearest_filled
 from vidgen.labeling.street.classes import FAMILIES, channels_of
+from vidgen.media.imaging.areas import FIRST_OBJECT
+from vidgen.media.imaging.association import associate, box_overlaps, mask_overlaps
+from vidgen.media.imaging.masks import Component, components, nearest_filled
 
 _SAME_BOX = 0.5
 """Boxes with a larger IoU mean the same object."""

@@ -10,12 +10,12 @@ import numpy as np
 import torch
 from torch.nn import functional as F
 
-from vidgen.imaging.conditions import resize_image, resize_labels
-from vidgen.imaging.masks import distance_to, nearest_filled
 from vidgen.labeling.street.classes import FAMILIES, KNOWN, LANE_MARKING, ROAD, STUFF, channels_of
 from vidgen.labeling.street.labels import StreetLabels
 from vidgen.labeling.street.markings import painted
 from vidgen.labeling.street.objects import Objects
+from vidgen.media.imaging.conditions import resize_image, resize_labels
+from vidgen.media.imaging.masks import distance_to, nearest_filled
 
 _MAX_PIXELS = 1920 * 1080
 """Larger images are outlined at this size."""

@@ -8,20 +8,20 @@ from pathlib import Path
 
 import numpy as np
 
-from vidgen import durable, progress
 from vidgen.errors import InputError
-from vidgen.imaging.cuts import find_cuts
-from vidgen.imaging.motion import reduced
 from vidgen.labeling.street.classes import TABLE
 from vidgen.labeling.street.fixed import find_fixed
 from vidgen.labeling.street.labeler import StreetLabeler
 from vidgen.labeling.street.labels import StreetLabels, shows_street
 from vidgen.media import images
 from vidgen.media.frames import FrameSource
+from vidgen.media.imaging.cuts import find_cuts
+from vidgen.media.imaging.motion import reduced
 from vidgen.media.label_names import UNLABELED, nearest_classes
 from vidgen.media.labels import LabelTable
 from vidgen.media.sampling import spread_over
 from vidgen.media.sources import ImageSource
+from vidgen.system import durable, progress
 
 TABLE_FILE = "labels.table.json"
 _REDUCED_ROWS = 432

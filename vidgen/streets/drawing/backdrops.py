@@ -5,12 +5,12 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.imaging.areas import box_of
-from vidgen.imaging.conditions import resize_image, resize_labels
-from vidgen.streets.coordinates import scaling
+from vidgen.media.geometry.coordinates import scaling
+from vidgen.media.imaging.areas import box_of
+from vidgen.media.imaging.conditions import resize_image, resize_labels
+from vidgen.media.label_roles import Role
 from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.planning.world.view import View
-from vidgen.streets.roles import Role
 from vidgen.streets.textures import Texture, tiled
 
 _WIDTH_PX = 256

@@ -13,13 +13,13 @@ import functools
 import cv2
 import numpy as np
 
+from vidgen.media.geometry.pinhole import rotation_by
 from vidgen.streets.drawing.impostors import Impostor, hull_in_view
 from vidgen.streets.drawing.lamps import vehicle_glow
 from vidgen.streets.drawing.rasterizer import FAR_M, Triangles, corner_table, simplify
 from vidgen.streets.drawing.views import develop, lens_blur, supersample
 from vidgen.streets.library import fleet
 from vidgen.streets.library.fleet import Finish
-from vidgen.streets.planning.pinhole import rotation_by
 from vidgen.streets.planning.plan import Vehicle
 
 _WHITE, _SILVER, _GRAY, _BLACK = (0.68, 0.68, 0.66), (0.33, 0.345, 0.36), (0.085, 0.09, 0.1), (0.008, 0.008, 0.01)

@@ -7,10 +7,10 @@ import functools
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import blurred
-from vidgen.streets.coordinates import grid, scaling, warped
+from vidgen.media.geometry.coordinates import grid, scaling, warped
+from vidgen.media.geometry.pinhole import Pinhole, Pose, rotation_by
+from vidgen.media.imaging.masks import blurred
 from vidgen.streets.drawing.views import into_window, window_of
-from vidgen.streets.planning.pinhole import Pinhole, Pose, rotation_by
 from vidgen.streets.planning.plan import Figure, Plan, Vehicle
 
 _VEHICLE_EXTENT, _FIGURE_EXTENT = np.array([1.7, 1.35]), np.array([2.2, 2.2])

@@ -7,12 +7,12 @@ from collections.abc import Sequence
 import cv2
 import numpy as np
 
-from vidgen.streets.coordinates import scaling
+from vidgen.media.geometry.coordinates import scaling
+from vidgen.media.geometry.pinhole import NEAR_M
+from vidgen.media.label_roles import NO_CLASS
 from vidgen.streets.library.town import NEUTRAL
-from vidgen.streets.planning.pinhole import NEAR_M
 from vidgen.streets.planning.world.curbs import Curb
 from vidgen.streets.planning.world.view import View, above, normals_of
-from vidgen.streets.roles import NO_CLASS
 
 _SAMPLES = np.array([2, 4])
 """Across a pixel, and down it: the ground is seen at a flat angle."""

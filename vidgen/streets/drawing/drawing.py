@@ -11,14 +11,14 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.streets.coordinates import grid
+from vidgen.media.geometry.coordinates import grid
+from vidgen.media.geometry.egomotion import Geometry
+from vidgen.media.geometry.pinhole import NEAR_M
+from vidgen.media.label_roles import Role, where_role
 from vidgen.streets.drawing.geometry import MAX_DISTANCE_M, SceneryGeometry
 from vidgen.streets.drawing.layers import ObjectLayer, Tier
 from vidgen.streets.library.materials import FRONTAL, GLOW, UP
-from vidgen.streets.planning.egomotion import Geometry
-from vidgen.streets.planning.pinhole import NEAR_M
 from vidgen.streets.planning.plan import Plan
-from vidgen.streets.roles import Role, where_role
 
 _SIDE_CHANGE = 0.05
 """Frame widths around the vanishing point within which walls change from facing right to facing left."""

@@ -7,13 +7,13 @@ from dataclasses import replace
 import cv2
 import numpy as np
 
+from vidgen.media.geometry.pinhole import NEAR_M, rotation_by
 from vidgen.streets.drawing.layers import ObjectLayer, Tier
 from vidgen.streets.drawing.outfits import choose_look, outfit_of
 from vidgen.streets.drawing.rasterizer import FAR_M, rasterize
 from vidgen.streets.drawing.views import develop, into_window, split_alpha, supersample, visibility, window_of
 from vidgen.streets.library.figures import AnimatedMesh, Piece
 from vidgen.streets.library.light import Light
-from vidgen.streets.planning.pinhole import NEAR_M, rotation_by
 from vidgen.streets.planning.plan import Figure, Plan
 
 _NUM_REMEMBERED = 500

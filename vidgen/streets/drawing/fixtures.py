@@ -7,8 +7,10 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import distance_to
-from vidgen.streets.coordinates import grid, scaling, warped
+from vidgen.media.geometry.clock import SLIP_S
+from vidgen.media.geometry.coordinates import grid, scaling, warped
+from vidgen.media.imaging.masks import distance_to
+from vidgen.media.label_roles import Role, where_role
 from vidgen.streets.drawing.casting import Casting, Face
 from vidgen.streets.drawing.geometry import motion_of
 from vidgen.streets.drawing.lamps import lens_glow
@@ -17,10 +19,8 @@ from vidgen.streets.drawing.solids import FURROWED, ROUND, solid, with_margin
 from vidgen.streets.drawing.trees import BARK
 from vidgen.streets.drawing.views import split_alpha
 from vidgen.streets.library.retrieval import Retrieval
-from vidgen.streets.planning.clock import SLIP_S
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.planning.world.fixtures import Fixture
-from vidgen.streets.roles import Role, where_role
 from vidgen.streets.textures import Texture
 
 _OVERHANG = 0.15

@@ -9,16 +9,16 @@ from dataclasses import replace
 import cv2
 import numpy as np
 
-from vidgen.imaging.areas import box_of
-from vidgen.streets.coordinates import grid
+from vidgen.media.geometry.cleaning import specks_on_the_hood
+from vidgen.media.geometry.coordinates import grid
+from vidgen.media.imaging.areas import box_of
+from vidgen.media.label_roles import Role, where_class, where_role
 from vidgen.streets.drawing.layers import Window
-from vidgen.streets.planning.cleaning import specks_on_the_hood
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.planning.world.sight import Legend
 from vidgen.streets.planning.world.stretches import Stretch
 from vidgen.streets.planning.world.survey import World
 from vidgen.streets.planning.world.view import FAR_M
-from vidgen.streets.roles import Role, where_class, where_role
 
 MAX_DISTANCE_M = 200.0
 _HOOD_M = 1.5

@@ -13,9 +13,10 @@ from collections.abc import Iterator
 import cv2
 import numpy as np
 
-from vidgen.imaging.areas import box_of
-from vidgen.imaging.masks import blurred
-from vidgen.streets.coordinates import scaling
+from vidgen.media.geometry.coordinates import scaling
+from vidgen.media.imaging.areas import box_of
+from vidgen.media.imaging.masks import blurred
+from vidgen.media.label_roles import Role, classes_in, where_class, where_role
 from vidgen.streets.drawing.decals import Decals, draw_curbs
 from vidgen.streets.drawing.geometry import SceneryGeometry, window_in
 from vidgen.streets.drawing.layers import Window
@@ -24,7 +25,6 @@ from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.planning.world.stretches import Stretch
 from vidgen.streets.planning.world.view import View
-from vidgen.streets.roles import Role, classes_in, where_class, where_role
 from vidgen.types import SurfaceKind
 
 _BANDS = 0.012 * 1.3 ** np.arange(32)

@@ -7,6 +7,7 @@ from dataclasses import replace
 import cv2
 import numpy as np
 
+from vidgen.media.label_roles import Role, where_class, where_role
 from vidgen.streets.drawing.contact_shadows import cast_shadows
 from vidgen.streets.drawing.drawing import Drawing
 from vidgen.streets.drawing.figures import Figures
@@ -18,7 +19,6 @@ from vidgen.streets.drawing.vehicles import Vehicles
 from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.planning.world.skyline import with_steady_skyline
-from vidgen.streets.roles import Role, where_class, where_role
 
 
 class Painter:

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.streets.planning.pinhole import NEAR_M
+from vidgen.media.geometry.pinhole import NEAR_M
 
 FAR_M = 2000.0
 _BLOCKS_PER_ROW = 256

@@ -5,8 +5,9 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.imaging.interpolation import interpolated
-from vidgen.imaging.masks import Component
+from vidgen.media.imaging.interpolation import interpolated
+from vidgen.media.imaging.masks import Component
+from vidgen.media.label_roles import Role, classes_in, where_class, where_role
 from vidgen.streets.drawing import trees
 from vidgen.streets.drawing.backdrops import Backdrop
 from vidgen.streets.drawing.drawing import Surfaces
@@ -17,7 +18,6 @@ from vidgen.streets.library import materials
 from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.planning.world.fronts import HOUSES
-from vidgen.streets.roles import Role, classes_in, where_class, where_role
 
 _CLOUD_PX = 4
 _SKYLINE_BLUR_PX = 0.9

@@ -5,7 +5,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import Component, blurred
+from vidgen.media.imaging.masks import Component, blurred
 from vidgen.streets.drawing.layers import Window
 from vidgen.streets.drawing.views import within
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.imaging.areas import rows_of
-from vidgen.imaging.masks import distance_to
+from vidgen.media.imaging.areas import rows_of
+from vidgen.media.imaging.masks import distance_to
 
 RIM = 0.009
 """Frame widths by which gaps between leaves reach into a crown."""

@@ -7,13 +7,13 @@ import math
 import cv2
 import numpy as np
 
-from vidgen.streets.coordinates import grid
+from vidgen.media.geometry.coordinates import grid
+from vidgen.media.geometry.pinhole import NEAR_M, Pinhole, rotation_by
 from vidgen.streets.drawing.bodywork import render
 from vidgen.streets.drawing.impostors import Impostor, Rendering, hull_in_view
 from vidgen.streets.drawing.layers import ObjectLayer, Tier, Window
 from vidgen.streets.drawing.views import bounds_of, into_window, visibility, within
 from vidgen.streets.library.light import Light
-from vidgen.streets.planning.pinhole import NEAR_M, Pinhole, rotation_by
 from vidgen.streets.planning.plan import Plan, Vehicle
 
 _WITH_MIRRORS = (1.25, 1.04, 1.02)

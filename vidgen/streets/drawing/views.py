@@ -5,12 +5,12 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import blurred
+from vidgen.media.geometry.depth import next_row_of
+from vidgen.media.geometry.pinhole import Pinhole
+from vidgen.media.imaging.masks import blurred
+from vidgen.media.label_roles import Role, where_role
 from vidgen.streets.drawing.layers import Window
 from vidgen.streets.library import fleet
-from vidgen.streets.planning.depth import next_row_of
-from vidgen.streets.planning.pinhole import Pinhole
-from vidgen.streets.roles import Role, where_role
 
 _MARGIN_PX = 2
 _SUPERSAMPLING = ((40, 100, 250), (2.5, 1.6, 1.0))

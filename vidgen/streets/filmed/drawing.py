@@ -9,11 +9,11 @@ from typing import ClassVar
 import cv2
 import numpy as np
 
+from vidgen.media.geometry.egomotion import Geometry
 from vidgen.streets.drawing.drawing import Surfaces
 from vidgen.streets.drawing.geometry import SceneryGeometry
 from vidgen.streets.drawing.layers import ObjectLayer
 from vidgen.streets.library.materials import UP
-from vidgen.streets.planning.egomotion import Geometry
 from vidgen.streets.planning.plan import Plan
 
 _SIDE_LIGHT = 0.5

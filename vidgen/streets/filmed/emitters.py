@@ -8,8 +8,8 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import Component, components, depth_inside
-from vidgen.imaging.motion import warp
+from vidgen.media.imaging.masks import Component, components, depth_inside
+from vidgen.media.imaging.motion import warp
 from vidgen.streets.lighting.scene import ramp
 from vidgen.streets.planning.plan import Plan, Vehicle
 

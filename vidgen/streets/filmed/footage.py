@@ -12,11 +12,14 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from vidgen.imaging.conditions import resize_image, resize_labels
-from vidgen.imaging.guided_filter import GuidedFilter
-from vidgen.imaging.masks import blurred, grown, nearest_filled
-from vidgen.imaging.motion import fine_flow, resized_flow, stays_inside, warp
-from vidgen.streets.coordinates import grid
+from vidgen.media.geometry.clock import retention
+from vidgen.media.geometry.coordinates import grid
+from vidgen.media.geometry.pinhole import NEAR_M
+from vidgen.media.imaging.conditions import resize_image, resize_labels
+from vidgen.media.imaging.guided_filter import GuidedFilter
+from vidgen.media.imaging.masks import blurred, grown, nearest_filled
+from vidgen.media.imaging.motion import fine_flow, resized_flow, stays_inside, warp
+from vidgen.media.label_roles import OBJECTS, Role, is_kind_of, where_class, where_role
 from vidgen.streets.drawing.drawing import Surfaces
 from vidgen.streets.drawing.geometry import SceneryGeometry
 from vidgen.streets.filmed import objects
@@ -26,12 +29,9 @@ from vidgen.streets.filmed.sky import false_patches, separate_sky
 from vidgen.streets.library.materials import UP
 from vidgen.streets.lighting.scene import ramp
 from vidgen.streets.lighting.steadying import SteadyDepth, continued_log_depth
-from vidgen.streets.planning.clock import retention
 from vidgen.streets.planning.hood import Hood
-from vidgen.streets.planning.pinhole import NEAR_M
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.planning.world.sight import Legend
-from vidgen.streets.roles import OBJECTS, Role, is_kind_of, where_class, where_role
 
 _MAP_WIDTH_PX = 512
 _MASK_MEMORY_S = 0.12

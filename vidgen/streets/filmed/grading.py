@@ -9,12 +9,12 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.imaging.conditions import resize_labels
+from vidgen.media.geometry.clock import retention
+from vidgen.media.imaging.conditions import resize_labels
+from vidgen.media.label_roles import PASSED
 from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.lighting.scene import ramp
-from vidgen.streets.planning.clock import retention
 from vidgen.streets.planning.plan import Plan
-from vidgen.streets.roles import PASSED
 
 _MEMORY_S = 4.0
 _SAMPLES = (64, 128)

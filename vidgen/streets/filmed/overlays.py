@@ -8,12 +8,12 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.imaging.areas import scaled_box
-from vidgen.imaging.bars import within_bars
-from vidgen.imaging.conditions import resize_image
-from vidgen.imaging.masks import components, grown, nearest_filled
-from vidgen.imaging.writing import edges_of, find_writing, lasting_gradient
-from vidgen.streets.roles import OBJECTS, where_role
+from vidgen.media.imaging.areas import scaled_box
+from vidgen.media.imaging.bars import within_bars
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.media.imaging.masks import components, grown, nearest_filled
+from vidgen.media.imaging.writing import edges_of, find_writing, lasting_gradient
+from vidgen.media.label_roles import OBJECTS, where_role
 
 _SEARCH_PIXELS = 768 * 432
 _MIN_INK_LEVEL, _MAX_OUTLINE_LEVEL = 200, 40

@@ -12,9 +12,9 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from vidgen.imaging.areas import rows_of
-from vidgen.imaging.interpolation import interpolated
-from vidgen.imaging.masks import blurred, components, grown
+from vidgen.media.imaging.areas import rows_of
+from vidgen.media.imaging.interpolation import interpolated
+from vidgen.media.imaging.masks import blurred, components, grown
 from vidgen.streets.lighting.scene import ramp
 
 _LABEL_ERROR = 0.008

@@ -10,6 +10,7 @@ from typing import Generic, NamedTuple, TypeVar
 import cv2
 import numpy as np
 
+from vidgen.media.label_roles import is_kind_of
 from vidgen.media.sampling import spread_over
 from vidgen.streets.library import town
 from vidgen.streets.library.library_file import LibraryFile
@@ -18,7 +19,6 @@ from vidgen.streets.library.shading import shaded_house, shaded_leaves
 from vidgen.streets.planning.world.fronts import HOUSES, PLANTS
 from vidgen.streets.planning.world.sight import Legend
 from vidgen.streets.planning.world.walls import Wall
-from vidgen.streets.roles import is_kind_of
 from vidgen.streets.textures import Texture, seamless
 
 _MAX_PHOTOS = 64

@@ -13,13 +13,13 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import blurred, nearest_filled
+from vidgen.media.imaging.masks import blurred, nearest_filled
 from vidgen.media.label_names import nearest_classes, standard_name
+from vidgen.media.label_roles import NO_CLASS, OBJECTS, Role, is_kind_of, roles_of
 from vidgen.streets.library.catalog import Catalog
 from vidgen.streets.library.index import LAYOUT_CELLS, LAYOUT_EXTENT, NO_PHOTO, ObjectIndex, PhotoIndex
 from vidgen.streets.library.library_file import LibraryFile, Photo
 from vidgen.streets.planning.world.sight import Legend
-from vidgen.streets.roles import NO_CLASS, OBJECTS, Role, is_kind_of, roles_of
 
 _MIN_LABELED_SHARE = 2 / 3
 _MIN_SHOWN_SHARE = 0.01

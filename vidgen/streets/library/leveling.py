@@ -15,12 +15,12 @@ from collections.abc import Sequence
 import cv2
 import numpy as np
 
-from vidgen.imaging.line_segments import line_segments
-from vidgen.streets.coordinates import scaling, warped
+from vidgen.media.geometry.coordinates import scaling, warped
+from vidgen.media.geometry.depth import vanishing_point
+from vidgen.media.geometry.least_squares import Belief, cauchy_weights
+from vidgen.media.imaging.line_segments import line_segments
+from vidgen.media.label_roles import NO_CLASS, Role
 from vidgen.streets.library.library_file import Photo
-from vidgen.streets.planning.depth import vanishing_point
-from vidgen.streets.planning.least_squares import Belief, cauchy_weights
-from vidgen.streets.roles import NO_CLASS, Role
 
 _MAX_SLOPE, _MIN_LENGTH = 0.5, 0.02
 """Of an edge that may be upright: dx / dy, and frame widths."""

@@ -14,11 +14,11 @@ from safetensors import SafetensorError
 from safetensors.numpy import load, save
 
 from vidgen.errors import CheckpointError, InputError
-from vidgen.imaging.areas import values_of
-from vidgen.imaging.masks import Component, components, nearest_filled
 from vidgen.media import images
+from vidgen.media.imaging.areas import values_of
+from vidgen.media.imaging.masks import Component, components, nearest_filled
+from vidgen.media.label_roles import OBJECTS, classes_in, roles_of
 from vidgen.streets.library.index import LAYOUT_CELLS, NO_PHOTO, SILHOUETTE_CELLS, ObjectIndex, PhotoIndex
-from vidgen.streets.roles import OBJECTS, classes_in, roles_of
 from vidgen.streets.textures import OPAQUE
 
 FORMAT = 2

@@ -12,9 +12,9 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
+from vidgen.media.label_roles import PASSED, Role
 from vidgen.streets.library.collection import Library
 from vidgen.streets.library.index import NO_PHOTO
-from vidgen.streets.roles import PASSED, Role
 
 _USUAL_QUANTILE = 0.7
 """Of the brightness of photos: most are taken by day."""

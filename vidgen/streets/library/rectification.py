@@ -9,17 +9,17 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import components
-from vidgen.imaging.sharpness import sharpness_of
-from vidgen.streets.coordinates import scaling, warped
+from vidgen.media.geometry.coordinates import scaling, warped
+from vidgen.media.geometry.pinhole import Pinhole
+from vidgen.media.imaging.masks import components
+from vidgen.media.imaging.sharpness import sharpness_of
+from vidgen.media.label_roles import classes_in
 from vidgen.streets.library import town
 from vidgen.streets.library.library_file import Photo
-from vidgen.streets.planning.pinhole import Pinhole
 from vidgen.streets.planning.world.fronts import HOUSES, PLANTS
 from vidgen.streets.planning.world.sight import Legend
 from vidgen.streets.planning.world.view import View
 from vidgen.streets.planning.world.walls import LOT_M, Panel, Walls
-from vidgen.streets.roles import classes_in
 from vidgen.streets.textures import tiled
 
 _MIN_SIDE = 0.1

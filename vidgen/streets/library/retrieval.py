@@ -9,14 +9,14 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from vidgen.streets.coordinates import grid
+from vidgen.media.geometry.coordinates import grid
+from vidgen.media.geometry.egomotion import Geometry
+from vidgen.media.label_roles import Role
 from vidgen.streets.library.catalog import Picture
 from vidgen.streets.library.collection import Library
 from vidgen.streets.library.light import Light, casts_of, unusualness
-from vidgen.streets.planning.egomotion import Geometry
 from vidgen.streets.planning.world.fronts import HOUSES
 from vidgen.streets.planning.world.walls import LOT_M, Wall
-from vidgen.streets.roles import Role
 
 EXCLUDED_COST = 100.0
 _LIGHT_COST = 0.3

@@ -10,9 +10,9 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import blurred
-from vidgen.imaging.weather import Weather
-from vidgen.streets.coordinates import grid
+from vidgen.media.geometry.coordinates import grid
+from vidgen.media.imaging.masks import blurred
+from vidgen.media.imaging.weather import Weather
 from vidgen.streets.drawing.drawing import Drawing
 from vidgen.streets.lighting.daylight import Daylight, radiance_of
 from vidgen.streets.lighting.scene import Scene, resize_planes

@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from vidgen.imaging.weather import Weather
+from vidgen.media.imaging.weather import Weather
 
 Color = tuple[float, ...]
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.streets.planning.pinhole import rotation_by
+from vidgen.media.geometry.pinhole import rotation_by
 from vidgen.streets.planning.plan import Plan
 
 _IN_VIEW_M = np.array([[-6, 1], [6, 1], [400, 250], [-400, 250]], np.float32)

@@ -7,15 +7,15 @@ import functools
 import cv2
 import numpy as np
 
-from vidgen.imaging.conditions import resize_labels
-from vidgen.imaging.masks import blurred
-from vidgen.streets.coordinates import grid, scaling, transformed
+from vidgen.media.geometry.coordinates import grid, scaling, transformed
+from vidgen.media.geometry.pinhole import rotation_by
+from vidgen.media.imaging.conditions import resize_labels
+from vidgen.media.imaging.masks import blurred
+from vidgen.media.label_roles import Role, where_role
 from vidgen.streets.drawing.drawing import Drawing
 from vidgen.streets.drawing.geometry import MAX_DISTANCE_M
 from vidgen.streets.filmed.drawing import FilmedDrawing
 from vidgen.streets.lighting.ground import Ground
-from vidgen.streets.planning.pinhole import rotation_by
-from vidgen.streets.roles import Role, where_role
 
 _TILE_PX, _BLOB_PX = 512, 6.0
 """The side of the tile of noise, and of a blob in it."""

@@ -6,7 +6,7 @@ from collections import deque
 
 import numpy as np
 
-from vidgen.imaging.masks import blurred
+from vidgen.media.imaging.masks import blurred
 from vidgen.streets.lighting.scene import Scene, ramp
 
 _UP = np.array([0.0, -1.0, 0.0])

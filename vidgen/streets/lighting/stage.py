@@ -13,8 +13,9 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.imaging.precipitation import Observer, Precipitation
-from vidgen.imaging.weather import FALLING, Weather
+from vidgen.media.geometry.pinhole import rotation_by
+from vidgen.media.imaging.precipitation import Observer, Precipitation
+from vidgen.media.imaging.weather import FALLING, Weather
 from vidgen.streets.drawing.drawing import Drawing
 from vidgen.streets.filmed.drawing import FilmedDrawing
 from vidgen.streets.lighting import atmosphere
@@ -26,7 +27,6 @@ from vidgen.streets.lighting.snow import Snow
 from vidgen.streets.lighting.steadying import SteadyDepth
 from vidgen.streets.lighting.sun import Sun
 from vidgen.streets.lighting.wetness import wet
-from vidgen.streets.planning.pinhole import rotation_by
 from vidgen.streets.planning.plan import Plan
 
 _NO_WEATHER = Weather("sun", 0.0)

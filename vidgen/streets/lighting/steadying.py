@@ -9,16 +9,16 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.imaging.conditions import resize_labels
-from vidgen.imaging.interpolation import interpolated
-from vidgen.imaging.motion import warp
-from vidgen.streets.coordinates import grid
+from vidgen.media.geometry.clock import retention
+from vidgen.media.geometry.coordinates import grid
+from vidgen.media.geometry.pinhole import NEAR_M
+from vidgen.media.imaging.conditions import resize_labels
+from vidgen.media.imaging.interpolation import interpolated
+from vidgen.media.imaging.motion import warp
+from vidgen.media.label_roles import Role, where_role
 from vidgen.streets.drawing.drawing import Drawing
 from vidgen.streets.drawing.geometry import MAX_DISTANCE_M, SceneryGeometry, motion_of
-from vidgen.streets.planning.clock import retention
-from vidgen.streets.planning.pinhole import NEAR_M
 from vidgen.streets.planning.plan import Plan
-from vidgen.streets.roles import Role, where_role
 
 _MEMORY_S = 1.0
 _WALL_BLUR = 0.12

@@ -9,13 +9,13 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import blurred
-from vidgen.streets.coordinates import sample, transformed
+from vidgen.media.geometry.coordinates import sample, transformed
+from vidgen.media.geometry.pinhole import rotation_by
+from vidgen.media.imaging.masks import blurred
+from vidgen.media.label_roles import Role, where_role
 from vidgen.streets.drawing.layers import ObjectLayer, Tier
 from vidgen.streets.lighting.landmarks import RANGE_M, Landmarks
 from vidgen.streets.lighting.scene import Scene, ramp
-from vidgen.streets.planning.pinhole import rotation_by
-from vidgen.streets.roles import Role, where_role
 
 _AZIMUTH = np.radians(-112)
 """The heading toward the sun in a shot's first frame: from the left, and a little from behind."""

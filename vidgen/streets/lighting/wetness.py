@@ -9,8 +9,8 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.imaging.interpolation import interpolated
-from vidgen.streets.coordinates import grid
+from vidgen.media.geometry.coordinates import grid
+from vidgen.media.imaging.interpolation import interpolated
 from vidgen.streets.lighting.scene import Scene, ramp
 
 _DARKENING = 0.6

@@ -14,13 +14,13 @@ from dataclasses import astuple, dataclass, replace
 import numpy as np
 
 from vidgen.errors import ConfigError
+from vidgen.media.geometry.clock import frames_in, retention
+from vidgen.media.geometry.instances import Instance
+from vidgen.media.geometry.measured_depth import GroundPlane, fit_pinhole
+from vidgen.media.geometry.pinhole import Pinhole, focal_length_of
 from vidgen.streets.planning.bodies import Candidates
-from vidgen.streets.planning.clock import frames_in, retention
 from vidgen.streets.planning.detection import Detections
 from vidgen.streets.planning.fitting import HEADINGS, fit_positions, road_costs
-from vidgen.streets.planning.instances import Instance
-from vidgen.streets.planning.measured_depth import GroundPlane, fit_pinhole
-from vidgen.streets.planning.pinhole import Pinhole, focal_length_of
 from vidgen.streets.planning.tangents import Tangents, tangents_of
 
 _FOCAL_LENGTHS = (0.5, 0.63, 0.8, 1.0)

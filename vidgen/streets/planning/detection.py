@@ -9,11 +9,11 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import Component
-from vidgen.imaging.run_lengths import RunLengths
-from vidgen.streets.planning.instances import Instance, instances_in, shift, sparse_components
+from vidgen.media.geometry.instances import Instance, instances_in, shift, sparse_components
+from vidgen.media.imaging.masks import Component
+from vidgen.media.imaging.run_lengths import RunLengths
+from vidgen.media.label_roles import OBJECTS, classes_in, where_class, where_role
 from vidgen.streets.planning.tangents import BORDER, IN_FRONT, UNDIVIDED, foot_rows
-from vidgen.streets.roles import OBJECTS, classes_in, where_class, where_role
 
 MIN_PIXELS = 12
 MAX_WIDTH_PX = 512

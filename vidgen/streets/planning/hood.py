@@ -9,9 +9,9 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import components
-from vidgen.streets.planning.cleaning import specks_on_the_hood
-from vidgen.streets.roles import UPRIGHT, Role, where_role
+from vidgen.media.geometry.cleaning import specks_on_the_hood
+from vidgen.media.imaging.masks import components
+from vidgen.media.label_roles import UPRIGHT, Role, where_role
 
 _MAX_HEIGHT = 0.3
 """Of the frame."""

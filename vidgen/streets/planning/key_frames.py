@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from vidgen.streets.planning.pinhole import Pose
+from vidgen.media.geometry.pinhole import Pose
 from vidgen.streets.planning.plan import Vehicle
 
 MAX_INTERVAL_S = 0.2

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from vidgen.streets.planning.pinhole import Pose, rotation_by
+from vidgen.media.geometry.pinhole import Pose, rotation_by
 
 _RAYS = rotation_by(np.linspace(-1, 1, 128))[..., 2]
 """Level directions across the view."""

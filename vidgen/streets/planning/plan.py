@@ -1,4 +1,4 @@
-"""What planning hands to drawing. `vidgen.streets.planning.pinhole` explains the coordinates."""
+"""What planning hands to drawing. `vidgen.media.geometry.pinhole` explains the coordinates."""
 
 from __future__ import annotations
 
@@ -7,10 +7,10 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from vidgen.streets.planning.clock import DEFAULT_FPS
-from vidgen.streets.planning.egomotion import Geometry
+from vidgen.media.geometry.clock import DEFAULT_FPS
+from vidgen.media.geometry.egomotion import Geometry
+from vidgen.media.geometry.pinhole import Pinhole, Pose, rotation_by
 from vidgen.streets.planning.figures.kinds import Kind
-from vidgen.streets.planning.pinhole import Pinhole, Pose, rotation_by
 from vidgen.streets.planning.world.survey import World
 
 _UNIT_BOX = np.array([(x, y, z) for x in (-0.5, 0.5) for y in (-1, 0) for z in (-0.5, 0.5)])

@@ -15,17 +15,18 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
+from vidgen.media.geometry.cleaning import small_things, with_road_under
+from vidgen.media.geometry.clock import DEFAULT_FPS, frames_in, retention
+from vidgen.media.geometry.egomotion import EgoMotion, PackedGeometry
+from vidgen.media.geometry.instances import narrowed
+from vidgen.media.geometry.pinhole import Pose
+from vidgen.media.label_roles import OBJECTS, Role, is_kind_of, roles_of, where_class
 from vidgen.streets.planning.bodies import Candidates, candidates_by_label
 from vidgen.streets.planning.calibration import UNSTATED, Calibration, StatedCamera
-from vidgen.streets.planning.cleaning import small_things, with_road_under
-from vidgen.streets.planning.clock import DEFAULT_FPS, frames_in, retention
 from vidgen.streets.planning.detection import PackedDetections, detect
-from vidgen.streets.planning.egomotion import EgoMotion, PackedGeometry
 from vidgen.streets.planning.figures.crowd import Crowd
 from vidgen.streets.planning.figures.detector import FigureDetection, FigureDetector
 from vidgen.streets.planning.hood import Hood
-from vidgen.streets.planning.instances import narrowed
-from vidgen.streets.planning.pinhole import Pose
 from vidgen.streets.planning.plan import Plan, Shape
 from vidgen.streets.planning.road import Road
 from vidgen.streets.planning.track import Viewpoint
@@ -33,7 +34,6 @@ from vidgen.streets.planning.traffic import Traffic
 from vidgen.streets.planning.world.sight import Legend, Sight
 from vidgen.streets.planning.world.skyline import Skyline
 from vidgen.streets.planning.world.survey import SPEED_LEAD_S, Survey
-from vidgen.streets.roles import OBJECTS, Role, is_kind_of, roles_of, where_class
 
 _BEND_MEMORY_S = 0.92
 _MAX_BEND = 0.01

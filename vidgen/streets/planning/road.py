@@ -5,8 +5,8 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from vidgen.streets.planning.clock import retention
-from vidgen.streets.planning.depth import MIN_DISPARITY
+from vidgen.media.geometry.clock import retention
+from vidgen.media.geometry.depth import MIN_DISPARITY
 
 _PLACES = np.linspace(-0.2, 1.2, 141)
 """On the horizon, in frame widths."""

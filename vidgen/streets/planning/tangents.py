@@ -11,9 +11,9 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import Component
-from vidgen.streets.planning.depth import next_row_of
-from vidgen.streets.roles import Role, where_role
+from vidgen.media.geometry.depth import next_row_of
+from vidgen.media.imaging.masks import Component
+from vidgen.media.label_roles import Role, where_role
 
 NUM_TANGENTS = 24
 REACHES = -1

@@ -13,16 +13,16 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from vidgen.imaging.association import shared_pixels
-from vidgen.imaging.masks import Component, overlap
+from vidgen.media.geometry.clock import MIN_OBSERVATIONS, SLIP_S, frames_in, frames_to_confirm
+from vidgen.media.geometry.instances import Instance
+from vidgen.media.geometry.pinhole import Pose
+from vidgen.media.imaging.association import shared_pixels
+from vidgen.media.imaging.masks import Component, overlap
 from vidgen.streets.planning.bodies import Candidates, choose_body
-from vidgen.streets.planning.clock import MIN_OBSERVATIONS, SLIP_S, frames_in, frames_to_confirm
 from vidgen.streets.planning.collisions import clear_of
 from vidgen.streets.planning.detection import MIN_PIXELS, Detections, silhouette_of
-from vidgen.streets.planning.instances import Instance
 from vidgen.streets.planning.key_frames import MAX_INTERVAL_S, MIN_IOU, KeyFrame, turn_between, vehicles_between
 from vidgen.streets.planning.occlusion import near_to_far
-from vidgen.streets.planning.pinhole import Pose
 from vidgen.streets.planning.plan import Vehicle
 from vidgen.streets.planning.track import Observation, VehicleTrack, Viewpoint
 from vidgen.streets.planning.tracker import MAX_HIDDEN_S, VehicleTracker

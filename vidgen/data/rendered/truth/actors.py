@@ -10,11 +10,11 @@ from numpy.random import Generator
 
 from vidgen.data.drives.road_users import RoadUser
 from vidgen.data.drives.solids import TABLE, Solid, box, circle, loft
+from vidgen.media.geometry.pinhole import Pose
 from vidgen.streets.drawing.rasterizer import simplify
 from vidgen.streets.library import figures, fleet
 from vidgen.streets.library.figures import Piece
 from vidgen.streets.planning.figures.kinds import BY_CLASS
-from vidgen.streets.planning.pinhole import Pose
 
 VEHICLE_SHAPES = {
     "car": ("hatchback", "compact", "minivan", "suv", "wagon"),

@@ -7,14 +7,14 @@ import numpy as np
 from numpy.random import Generator
 
 from vidgen.data.drives.solids import TABLE
-from vidgen.data.label_errors import trembling
 from vidgen.data.rendered.pairs import Hood
 from vidgen.data.rendered.truth.glimpses import Glimpse
 from vidgen.data.rendered.truth.mistakes import Mistakes
 from vidgen.data.rendered.truth.portraits import PLACE_STEPS, Portrait
 from vidgen.media.label_names import lineage
-from vidgen.vid2vid.generators.street_hd import catalog
-from vidgen.vid2vid.generators.street_hd.catalog import CELL_PX, Family, Surface
+from vidgen.models.vid2vid.generators.street_hd import catalog
+from vidgen.models.vid2vid.generators.street_hd.catalog import CELL_PX, Family, Surface
+from vidgen.training.data.label_errors import trembling
 
 Example = dict[str, np.ndarray]
 

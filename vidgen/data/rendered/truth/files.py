@@ -18,8 +18,6 @@ from typing import Any, TypeVar
 
 import numpy as np
 
-from vidgen import durable, progress
-from vidgen.data.rendered import files
 from vidgen.data.rendered.shots import GeneratedShot
 from vidgen.data.rendered.truth import glimpses
 from vidgen.data.rendered.truth.glimpses import Glimpse
@@ -28,6 +26,8 @@ from vidgen.data.rendered.truth.swatches import swatches
 from vidgen.errors import InputError
 from vidgen.media import images, paths
 from vidgen.streets.library import Library
+from vidgen.system import durable, progress
+from vidgen.training.data import rendered_drives as files
 
 FOLDER, SWATCHES = "truth", "swatches"
 GROUPS_PER_DRIVE = 8

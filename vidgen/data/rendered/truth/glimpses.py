@@ -1,6 +1,6 @@
 """A few consecutive label maps of a random street, with all that `street-hd` should predict of them.
 
-The units are those of `vidgen.vid2vid.generators.street_hd.catalog`.
+The units are those of `vidgen.models.vid2vid.generators.street_hd.catalog`.
 """
 
 from __future__ import annotations
@@ -21,9 +21,9 @@ from vidgen.data.drives.solids import TABLE, Solid, join, render
 from vidgen.data.rendered.truth import actors
 from vidgen.data.rendered.truth.actors import Actor
 from vidgen.data.rendered.truth.props import Props
-from vidgen.streets.coordinates import scaling
-from vidgen.streets.planning.pinhole import Pinhole, Pose, rotation_by
-from vidgen.vid2vid.generators.street_hd import catalog
+from vidgen.media.geometry.coordinates import scaling
+from vidgen.media.geometry.pinhole import Pinhole, Pose, rotation_by
+from vidgen.models.vid2vid.generators.street_hd import catalog
 
 SIZE = (320, catalog.WORKING_WIDTH)
 """Training crops the rows, so that it sees wide frames and tall ones."""

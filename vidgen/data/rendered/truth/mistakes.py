@@ -22,9 +22,9 @@ import numpy as np
 from numpy.random import Generator
 
 from vidgen.data.drives.solids import TABLE
-from vidgen.data.label_errors import trembling
 from vidgen.data.rendered.truth.glimpses import Glimpse
-from vidgen.vid2vid.generators.street_hd.catalog import CELL_PX, KINDS, Family
+from vidgen.models.vid2vid.generators.street_hd.catalog import CELL_PX, KINDS, Family
+from vidgen.training.data.label_errors import trembling
 
 
 def _ids(*names: str) -> list[int]:

@@ -12,7 +12,10 @@ from numpy.random import Generator
 
 from vidgen.data.rendered.truth.actors import FIGURE_KINDS, VEHICLE_SHAPES
 from vidgen.data.rendered.truth.glimpses import box_on_cylinder
-from vidgen.streets.coordinates import scaling, transformed
+from vidgen.media.geometry.coordinates import scaling, transformed
+from vidgen.media.geometry.pinhole import Pose
+from vidgen.models.vid2vid.generators.street_hd import catalog
+from vidgen.models.vid2vid.generators.street_hd.catalog import Family, Kind
 from vidgen.streets.drawing import bodywork
 from vidgen.streets.drawing.contact_shadows import shadow_of
 from vidgen.streets.drawing.figures import shade
@@ -20,10 +23,7 @@ from vidgen.streets.drawing.outfits import outfit_of
 from vidgen.streets.drawing.rasterizer import FAR_M, rasterize
 from vidgen.streets.drawing.views import develop, split_alpha
 from vidgen.streets.library import Library, fleet, town
-from vidgen.streets.planning.pinhole import Pose
 from vidgen.streets.planning.plan import Figure, Vehicle
-from vidgen.vid2vid.generators.street_hd import catalog
-from vidgen.vid2vid.generators.street_hd.catalog import Family, Kind
 
 SIZE = (4 * catalog.CROP_SIZE[0], 4 * catalog.CROP_SIZE[1])
 PLACE_STEPS = 4096

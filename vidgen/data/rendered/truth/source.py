@@ -15,8 +15,7 @@ from vidgen.data.rendered.truth.glimpses import Glimpse
 from vidgen.data.rendered.truth.portraits import Portrait
 from vidgen.errors import InputError
 from vidgen.media import images, paths
-from vidgen.types import Batch, Condition
-from vidgen.vid2vid.generators.street_hd.catalog import (
+from vidgen.models.vid2vid.generators.street_hd.catalog import (
     GLIMPSES,
     MISTAKES,
     PORTRAITS,
@@ -25,6 +24,7 @@ from vidgen.vid2vid.generators.street_hd.catalog import (
     SWATCH_HEIGHT,
     SWATCHES,
 )
+from vidgen.types import Batch, Condition
 
 _PORTRAITS_PER_SAMPLE = 4
 """A portrait is much smaller than a frame, so each place in a batch holds several."""

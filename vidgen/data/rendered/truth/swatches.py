@@ -7,15 +7,15 @@ import numpy as np
 
 from vidgen.data.drives import Drive
 from vidgen.data.drives.planner import DrivePlanner
+from vidgen.media.geometry.pinhole import Pinhole
+from vidgen.models.vid2vid.generators.street_hd import catalog
 from vidgen.streets.drawing.backdrops import Backdrop
 from vidgen.streets.library import Library, town
 from vidgen.streets.library.light import Light, casts_of
 from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.library.shading import shaded_house, shaded_leaves
-from vidgen.streets.planning.pinhole import Pinhole
 from vidgen.streets.planning.world.view import View
 from vidgen.streets.textures import seamless
-from vidgen.vid2vid.generators.street_hd import catalog
 
 _LIGHT = 0
 """The photo of the library that lights all rendered drives."""

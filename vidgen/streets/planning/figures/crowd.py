@@ -8,13 +8,13 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from vidgen.imaging.association import associate
+from vidgen.media.geometry.id_stability import IdStability
+from vidgen.media.geometry.pinhole import NEAR_M, Pose
+from vidgen.media.imaging.association import associate
 from vidgen.streets.planning.figures.detector import MAX_FIGURES, FigureDetection
 from vidgen.streets.planning.figures.gait import Gait, next_gait
 from vidgen.streets.planning.figures.kinds import PEDESTRIAN, RIDDEN, Kind
 from vidgen.streets.planning.figures.path import Extent, FigurePath
-from vidgen.streets.planning.id_stability import IdStability
-from vidgen.streets.planning.pinhole import NEAR_M, Pose
 from vidgen.streets.planning.plan import Figure
 from vidgen.streets.planning.track import Viewpoint
 

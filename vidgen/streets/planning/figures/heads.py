@@ -11,8 +11,8 @@ import math
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import Component, components
-from vidgen.streets.planning.instances import shift
+from vidgen.media.geometry.instances import shift
+from vidgen.media.imaging.masks import Component, components
 
 _MAX_HEAD_SPACING = 0.5
 """Heights of a person. A wider dip in the upper outline of a group is no gap between two heads."""

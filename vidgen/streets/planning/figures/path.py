@@ -11,8 +11,8 @@ from typing import NamedTuple
 
 import numpy as np
 
+from vidgen.media.geometry.pinhole import Pinhole
 from vidgen.streets.planning.figures.detector import FigureDetection
-from vidgen.streets.planning.pinhole import Pinhole
 from vidgen.streets.planning.track import Viewpoint
 
 _PLACE_SPAN_S = 0.3

@@ -14,11 +14,11 @@ from dataclasses import dataclass, field, replace
 import cv2
 import numpy as np
 
-from vidgen.imaging.association import associate, box_overlaps
-from vidgen.imaging.masks import Component
-from vidgen.streets.coordinates import scaling
-from vidgen.streets.planning.clock import MIN_OBSERVATIONS, SLIP_S, STEADYING_S, frames_in, frames_to_confirm
-from vidgen.streets.planning.pinhole import NEAR_M
+from vidgen.media.geometry.clock import MIN_OBSERVATIONS, SLIP_S, STEADYING_S, frames_in, frames_to_confirm
+from vidgen.media.geometry.coordinates import scaling
+from vidgen.media.geometry.pinhole import NEAR_M
+from vidgen.media.imaging.association import associate, box_overlaps
+from vidgen.media.imaging.masks import Component
 from vidgen.streets.planning.world.plates import Plate, moment_box, plates_of
 from vidgen.streets.planning.world.profiles import DEPTHS_M, robust
 from vidgen.streets.planning.world.sightings import Sighting, middle_of, regroup, size_of

@@ -12,9 +12,9 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from vidgen.streets.planning.depth import MIN_DISPARITY
+from vidgen.media.geometry.depth import MIN_DISPARITY
+from vidgen.media.label_roles import Role, where_role
 from vidgen.streets.planning.world.view import FAR_M, View, above
-from vidgen.streets.roles import Role, where_role
 
 NUM_COLUMNS = 128
 DEPTHS_M = np.geomspace(2, FAR_M, 56)

@@ -8,16 +8,16 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from vidgen.imaging.masks import Component, nearest_filled
-from vidgen.streets.camera import CameraStep
-from vidgen.streets.planning.cleaning import specks_on_the_hood
+from vidgen.media.geometry.camera import CameraStep
+from vidgen.media.geometry.cleaning import specks_on_the_hood
+from vidgen.media.geometry.egomotion import Geometry
+from vidgen.media.geometry.instances import sparse_components
+from vidgen.media.imaging.masks import Component, nearest_filled
+from vidgen.media.label_roles import OBJECTS, Role, classes_in, is_kind_of, roles_of, where_class, where_role
 from vidgen.streets.planning.detection import MAX_WIDTH_PX
-from vidgen.streets.planning.egomotion import Geometry
-from vidgen.streets.planning.instances import sparse_components
 from vidgen.streets.planning.world.fronts import BARRIERS, HOUSES, PLANTS, Build
 from vidgen.streets.planning.world.profiles import NUM_COLUMNS, Profile
 from vidgen.streets.planning.world.sightings import Sighting
-from vidgen.streets.roles import OBJECTS, Role, classes_in, is_kind_of, roles_of, where_class, where_role
 from vidgen.types import SurfaceKind
 
 _MIN_FIXTURE = 0.003

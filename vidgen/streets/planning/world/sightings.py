@@ -8,10 +8,10 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from vidgen.imaging.association import box_overlaps
-from vidgen.imaging.masks import Component, union
-from vidgen.streets.coordinates import grid
-from vidgen.streets.planning.instances import shift
+from vidgen.media.geometry.coordinates import grid
+from vidgen.media.geometry.instances import shift
+from vidgen.media.imaging.association import box_overlaps
+from vidgen.media.imaging.masks import Component, union
 from vidgen.streets.planning.world.plates import moment_box
 
 _MIN_PART = 0.2

@@ -11,15 +11,15 @@ from dataclasses import replace
 import cv2
 import numpy as np
 
-from vidgen.imaging.areas import box_of
-from vidgen.imaging.conditions import resize_labels
-from vidgen.imaging.masks import blurred
-from vidgen.imaging.run_lengths import RunLengths
-from vidgen.streets.coordinates import grid, sample
-from vidgen.streets.planning.clock import STEADYING_S, retention
-from vidgen.streets.planning.egomotion import Geometry
+from vidgen.media.geometry.clock import STEADYING_S, retention
+from vidgen.media.geometry.coordinates import grid, sample
+from vidgen.media.geometry.egomotion import Geometry
+from vidgen.media.imaging.areas import box_of
+from vidgen.media.imaging.conditions import resize_labels
+from vidgen.media.imaging.masks import blurred
+from vidgen.media.imaging.run_lengths import RunLengths
+from vidgen.media.label_roles import NO_CLASS, Role, where_class, where_role
 from vidgen.streets.planning.world.survey import World
-from vidgen.streets.roles import NO_CLASS, Role, where_class, where_role
 
 _MIN_DISPUTE = 0.05
 """The past disputes the labels where it changes the share of sky or foliage by this much."""

@@ -14,9 +14,10 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from vidgen.imaging.run_lengths import RunLengths
-from vidgen.streets.planning.clock import SLIP_S, frames_in
-from vidgen.streets.planning.pinhole import Pinhole
+from vidgen.media.geometry.clock import SLIP_S, frames_in
+from vidgen.media.geometry.pinhole import Pinhole
+from vidgen.media.imaging.run_lengths import RunLengths
+from vidgen.media.label_roles import where_class
 from vidgen.streets.planning.world.course import course_of
 from vidgen.streets.planning.world.curbs import Curb, Curbs
 from vidgen.streets.planning.world.fixtures import Fixture, Fixtures
@@ -25,7 +26,6 @@ from vidgen.streets.planning.world.sight import Legend, Sight
 from vidgen.streets.planning.world.stretches import Stretch, pave
 from vidgen.streets.planning.world.view import View
 from vidgen.streets.planning.world.walls import REVIEW_S, Panel, Walls
-from vidgen.streets.roles import where_class
 
 SPEED_LEAD_S = 0.53
 """Odometry's filter lags. The mean over this time ahead is centered on the present."""

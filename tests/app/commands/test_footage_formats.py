@@ -1,0 +1,255 @@
+"""What goes in comes out: each command that makes a clip of a clip, on each format. Whatever is lost is named in a warning."""
+
+from collections.abc import Callable
+from pathlib import Path
+from typing import NamedTuple
+
+import av
+import numpy as np
+import OpenEXR
+import pytest
+import torch
+
+from tests import footage
+from tests.footage import BT2020, HLG, LAMP, P3, lit, read_exr, shot, with_alpha, write_exr, write_pngs, write_video
+from tests.paired_scenes import panning, write_frames, write_pairs
+from vidgen import train
+from vidgen.app import cli
+from vidgen.editing.stylization import correction
+from vidgen.media.conversion import log_once
+from vidgen.media.frames import open_source
+from vidgen.media.images import write_png
+from vidgen.models.weights.files import pack
+from vidgen.models.weights.model_file import read_card
+
+pytestmark = pytest.mark.long
+
+
+class Format(NamedTuple):
+    """A source, an output, and what that output has. Warnings are given by a few of their words."""
+
+    write: Callable[[], object]
+    out: str
+    codec: str
+    bits: int
+    tags: tuple[int, int] = (1, 1)
+    warnings: tuple[str, ...] = ()
+    is_transparent: bool = False
+
+
+def video(*arguments, frames=None, **tags):
+    return lambda: write_video(Path("in.mov"), shot() if frames is None else frames, *arguments, **tags)
+
+
+WIDE, HDR = {"color_primaries": P3, "color_trc": 1}, {"color_primaries": BT2020, "color_trc": HLG}
+CUTOUT = with_alpha(shot())
+PRORES_4444 = video("prores_ks", "yuva444p10le", frames=CUTOUT)
+TEN_OF_TWELVE = "has 10 bits per channel, the source 12"
+"""FFmpeg decodes ProRes 4444 with 12 bits, but encodes it with 10."""
+FORMATS = {
+    "H.264": Format(video("libx264", "yuv420p"), "out.mp4", "h264", 8),
+    "H.264 in P3": Format(video("libx264", "yuv420p", **WIDE), "out.mp4", "h264", 8, (P3, 1)),
+    "ProRes 422": Format(video(), "out.mov", "prores", 10),
+    "HLG": Format(video(**HDR), "out.mp4", "hevc", 10, (BT2020, HLG)),
+    "ProRes 4444": Format(PRORES_4444, "out.mov", "prores", 12, (1, 1), (TEN_OF_TWELVE,), True),
+    "ProRes to WebM": Format(video(), "out.webm", "vp9", 8, warnings=("has 8 bits per channel, the source 10",)),
+    "ProRes to frames": Format(video(), "out/%04d.png", "png", 16, warnings=("sound, timecode",)),
+    "PNG with alpha": Format(lambda: write_pngs("in", CUTOUT, np.uint8), "out/%04d.png", "png", 8, is_transparent=True),
+    "PNG of 16 bits": Format(lambda: write_pngs("in", shot()), "out/%04d.png", "png", 16),
+    "DPX": Format(lambda: footage.write_dpx("in", shot()), "out/%04d.png", "png", 16, warnings=("DPX headers",)),
+    "EXR to PNG": Format(lambda: write_exr("in", lit(shot())), "out/%04d.png", "png", 16, warnings=("write OpenEXR frames",)),
+    "EXR": Format(lambda: write_exr("in", lit(CUTOUT)), "out/%04d.exr", "exr", 16, is_transparent=True),
+}
+COMMANDS = {
+    "translate": "translate {model} {clip} --backend torch --smoothing 0",
+    "smoothed": "translate {model} {clip} --backend torch --smoothing 0.1",
+    "keyframes": "keyframes {clip} key.png --at 0f --method correction",
+    "deflicker": "deflicker {clip}",
+    "edit": "edit {clip} masks --blur 1",
+}
+ON_WHITE = "transparent parts are shown on white; to keep them, add --keep alpha"
+ROUNDED = "new and changed pixels have only the precision of 8 bits"
+
+
+@pytest.fixture(scope="module")
+def identity(tmp_path_factory):
+    """A model of paired video that changes nothing."""
+    folder = tmp_path_factory.mktemp("identity")
+    sets = ["model.generator.channels=[16, 24]", "model.num_input_frames=1", "data.crop_width=32", "data.crop_height=32"]
+    train(write_pairs(folder / "pairs", panning(8) // 2, panning(8)), folder / "run", sets=sets, steps=1)
+    card, weights, _ = read_card(folder / "run")
+    untrained = {name: torch.clone(value) for name, value in card.build().state_dict().items()}
+    (folder / "identity.safetensors").write_bytes(pack(untrained, weights.metadata))
+    return folder / "identity.safetensors"
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.fixture
+def run(identity, capsys, monkeypatch):
+    """Run a command so that it changes next to nothing, and return its warnings and errors."""
+    monkeypatch.setattr(correction, "trained_in", lambda *_, **__: identity)
+
+    def command(line, out, *options, code=0):
+        clip = "in.mov" if Path("in.mov").exists() else "in"
+        if "key.png" in line:
+            write_png(Path("key.png"), shown(clip, on_white="alpha" not in options))
+        if "masks" in line:
+            masks = np.zeros((footage.NUM_FRAMES, 64, 96), np.uint8)
+            masks[:, 44:52, 36:44] = 1
+            write_frames(Path("masks"), masks)
+        capsys.readouterr()
+        log_once.cache_clear()
+        assert cli.main([*line.format(model=identity, clip=clip).split(), "-o", out, *options]) == code
+        messages = capsys.readouterr().err.splitlines()
+        return [text for text in messages if text.startswith(("warning", "error")) and "numbered differently" not in text]
+
+    return command
+
+
+def shown(clip, *, on_white):
+    source = open_source(clip)
+    if on_white:
+        return next(iter(source)).pixels
+    return np.rint(source.color.to_srgb(next(iter(source.native())).pixels[..., :3])).clip(0, 255).astype(np.uint8)
+
+
+def native(where):
+    return np.array([frame.pixels for frame in open_source(where).native()], np.float32)
+
+
+def codec_of(out):
+    with av.open(str(min(Path("out").glob("[0-9]*"))) if "%" in out else out) as file:
+        return file.streams.video[0].codec_context.name
+
+
+def assert_tracks_are_kept(out):
+    with av.open(out) as file:
+        assert len(file.streams.audio) == 1
+        assert footage.TIMECODE in [text for part in (file, *file.streams) for text in part.metadata.values()]
+
+
+def assert_warnings(found, expected):
+    found = [warning for warning in found if ROUNDED in expected or ROUNDED not in warning]  # it has a test of its own
+    assert len(found) == len(expected), found
+    assert all(any(words in warning for warning in found) for words in expected), found
+
+
+@pytest.mark.parametrize("name", FORMATS)
+@pytest.mark.parametrize("command", COMMANDS)
+def test_a_result_has_what_its_source_has(run, command, name):
+    case = FORMATS[name]
+    source = case.write()
+    needs_option = case.is_transparent and command != "deflicker" and case.codec != "exr"
+    assert_warnings(run(COMMANDS[command], case.out, *["--keep", "alpha"] * needs_option), case.warnings)
+
+    color = open_source(case.out).color
+    assert (codec_of(case.out), color.bits, (color.primaries, color.transfer)) == (case.codec, case.bits, case.tags)
+    before, after = native(source), native(case.out)
+    assert after.shape == before.shape
+    assert np.abs(after - before.clip(max=None if case.codec == "exr" else 255))[:, :40].mean() < 2.5
+    if case.bits > 8:
+        assert np.mean(np.abs(after - after.round())[:, 24:40, :64, :3] > 0.1) > 0.3, "levels between those of 8 bits"
+    if "%" not in case.out:
+        assert_tracks_are_kept(case.out)
+    elif source == "in":
+        assert [file.stem for file in sorted(Path("out").glob(f"*.{case.codec}"))] == ["1001", "1002", "1003"]
+    if case.codec == "exr":
+        assert read_exr("out")[:, :40] == pytest.approx(read_exr("in")[:, :40], rel=0.1, abs=0.02)
+
+
+@pytest.mark.parametrize("name", ["ProRes 4444", "PNG with alpha"])
+@pytest.mark.parametrize("command", ["translate", "keyframes", "edit"])
+def test_without_the_option_alpha_becomes_white_and_the_option_is_named(run, command, name):
+    FORMATS[name].write()
+    assert_warnings(run(COMMANDS[command], FORMATS[name].out), [ON_WHITE, *FORMATS[name].warnings])
+    result = native(FORMATS[name].out)
+    assert result.shape[3] == 3
+    assert result[:, :, 90:].min() > 250
+
+
+@pytest.mark.parametrize("command", ["translate", "keyframes", "edit"])
+def test_a_container_without_alpha_refuses_to_keep_it(run, command):
+    FORMATS["ProRes 4444"].write()
+    assert_warnings(run(COMMANDS[command], "out.mp4", "--keep", "alpha", code=2), [".mp4 has no alpha channel"])
+    assert not Path("out.mp4").exists()
+
+
+@pytest.mark.parametrize("first", [shot()[0], np.insert(shot()[0], 3, 1, axis=2)], ids=["RGB", "opaque RGBA"])
+def test_alpha_that_begins_in_a_later_frame_is_kept_or_named(run, first):
+    write_pngs("in", [first, *CUTOUT[1:]], np.uint8)
+    assert_warnings(run(COMMANDS["translate"], "white/"), [ON_WHITE])
+    assert_warnings(run(COMMANDS["translate"], "out/", "--keep", "alpha"), [])
+    assert np.array_equal(native("out[1:]"), native("in[1:]"))
+
+
+def test_a_model_that_draws_anew_writes_8_bit_srgb_unless_it_is_told_to_keep_more(run):
+    write_video(Path("in.mov"), CUTOUT, "prores_ks", "yuva444p10le", **HDR)
+    run("keyframes {clip} key.png --at 0f --method strokes --steps 1", "painted.mov")
+    line = "translate painted.look.safetensors {clip} --backend torch --smoothing 0"
+
+    assert_warnings(run(line, "plain.mov"), ["add --keep depth,color", ON_WHITE])
+    assert codec_of("plain.mov") == "h264"
+    assert open_source("plain.mov").color.is_plain
+    assert_tracks_are_kept("plain.mov")
+
+    assert_warnings(run(line, "kept.mov", "--keep", "depth,color,alpha"), [TEN_OF_TWELVE, ROUNDED])
+    assert open_source("kept.mov").color == open_source("in.mov").color
+    assert np.abs(native("kept.mov") - native("in.mov"))[..., 3].max() < 1
+    kept, plain = (shown(name, on_white=True)[:, :32].mean((0, 1)) for name in ("kept.mov", "plain.mov"))
+    assert kept == pytest.approx(plain, abs=2)
+
+    write_exr("lit", lit(shot()))
+    assert_warnings(run(line.replace("{clip}", "lit"), "out/%04d.exr"), ["highlights above white"])
+
+
+@pytest.mark.parametrize("name", ["H.264 in P3", "ProRes 422"])
+@pytest.mark.parametrize("command", COMMANDS)
+def test_pixels_that_were_changed_in_8_bits_are_named_in_a_deeper_file(run, command, name):
+    case = FORMATS[name]
+    case.write()
+    write_png(Path("graded.png"), shown("in.mov", on_white=True) // 2)
+    warnings = run(COMMANDS[command].replace("key.png", "graded.png"), case.out)
+    is_rounded = command in ("keyframes", "edit") and case.bits > 8
+    assert [ROUNDED in warning for warning in warnings] == [True] * is_rounded
+
+
+def test_side_by_side_has_8_bits_and_says_so(run):
+    FORMATS["ProRes 422"].write()
+    assert_warnings(run(COMMANDS["translate"], "out.mov", "--side-by-side"), ["only 8-bit sRGB"])
+    assert_tracks_are_kept("out.mov")
+    assert_warnings(run(COMMANDS["translate"], "b.mov", "--side-by-side", "--keep", "depth", code=2), ["side by side"])
+
+
+def test_colors_outside_srgb_pass_through_a_model(run):
+    frames = shot()
+    frames[:, *LAMP] = 0.1, 0.8, 0.1
+    write_video(Path("in.mov"), frames, color_primaries=BT2020, color_trc=1)
+    assert_warnings(run(COMMANDS["translate"], "out.mkv", "--quality", "lossless"), [])
+    assert np.abs(native("out.mkv") - native("in.mov")).max() < 1
+
+
+@pytest.mark.parametrize("command", ["translate", "keyframes", "deflicker", "edit"])
+def test_nan_is_replaced_and_negative_light_is_kept_or_named(run, command):
+    light = lit(shot())
+    light[:, 30, 50], light[:, 10, 10], light[:, 24:32, 70:90, 2] = np.nan, np.inf, -0.05
+    write_exr("in", light, np.float32)
+    assert_warnings(run(COMMANDS[command], "out/%04d.exr"), ["NaN or infinite"])
+    result = read_exr("out")
+    assert np.isfinite(result).all()
+    assert result[:, 10, 10] == pytest.approx(8, rel=0.05)
+    assert result[:, 26:30, 74:86, 2] == pytest.approx(-0.05, rel=0.3)
+    assert any("negative values are clipped" in warning for warning in run(COMMANDS[command], "frames/"))
+
+
+def test_exr_keeps_its_attributes_and_names_its_further_channels(run):
+    timecode = OpenEXR.TimeCode()
+    timecode.hours, timecode.frame = 1, 7
+    write_exr("in", lit(shot()), channels={"Z": np.ones((64, 96), np.float32)}, timeCode=timecode, owner="A001")
+    assert_warnings(run(COMMANDS["translate"], "out/%04d.exr"), ["the channels Z"])
+    result = OpenEXR.File("out/1001.exr")
+    assert (result.header()["owner"], result.header()["timeCode"].hours, result.header()["timeCode"].frame) == ("A001", 1, 7)
+    assert_warnings(run(COMMANDS["translate"], "frames/"), ["the attributes owner, timeCode", "highlights"])

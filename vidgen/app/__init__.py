@@ -1,0 +1,1 @@
+"""What users operate: the command line, batches, pages and the studio."""

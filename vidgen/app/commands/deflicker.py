@@ -1,0 +1,135 @@
+"""`vidgen deflicker`: steady footage of a flickering clip."""
+
+from __future__ import annotations
+
+import logging
+import time
+from collections.abc import Mapping, Sequence
+from fractions import Fraction
+from typing import TYPE_CHECKING, Any, Literal
+
+from vidgen.system import durable, progress
+from vidgen.system.tasks import ClipTask, Cut, ImageRate, Open, Share, Threads, Unused, VideoQuality, unused_rate
+
+if TYPE_CHECKING:
+    from vidgen.editing.deflickering.clips import Measured
+    from vidgen.editing.deflickering.drift import Drift
+    from vidgen.evaluation.report import Finding
+    from vidgen.media.frames import FrameSource
+
+log = logging.getLogger(__name__)
+
+
+class Deflicker(Cut, ClipTask):
+    """Steady the brightness, color and texture of a video.
+
+    Removes pulsing light, and flicker from filters or image models that change each frame separately. Cuts, sound and sharpness are
+    preserved.
+    """
+
+    examples = "vidgen deflicker clip.mp4\nvidgen deflicker street.mp4 -o steady.mp4 --strength 0.7"
+
+    open_: Open = False
+    strength: Share = 1.0
+    """How much of the flicker to remove."""
+    color_drift: Literal["auto", "remove", "keep"] = "auto"
+    """Slow changes of color, as after colorizing. auto removes them if the colors also flicker, and change back in the end."""
+    quality: VideoQuality = "good"
+    fps: ImageRate = None
+    threads: Threads = None
+
+    def unused(self) -> Unused:
+        """The rate of folders."""
+        return unused_rate(self.clip)
+
+    def placed(self) -> Deflicker:
+        """Set the default output, next to the clip."""
+        from vidgen.media.places import result_beside
+
+        return self.changed(out=result_beside(self.clip, ".mp4", "-steady"))
+
+    def places(self) -> list[durable.Output]:
+        """The steady clip."""
+        from vidgen.media.frames import output_place
+
+        return [output_place(self.output)]
+
+    def to_text(self, result: Mapping[str, Any]) -> str | None:
+        """The video, and how steady it was and is."""
+        from vidgen.app.commands.answers import written_video
+
+        video = written_video(result)
+        if video is None:
+            return None
+        before, after = ("-" if points is None else f"{points:.0f}" for points in result["steadiness"].values())
+        left = f"; still found: {', '.join(result['left'])}" if result["left"] else ""
+        return f"{video}\nsteadiness {before} before, {after} after{left}"
+
+    def run(self, claim: durable.Claim) -> dict[str, Any]:
+        """Deflicker the clip."""
+        from vidgen.editing.deflickering.clips import deflicker
+        from vidgen.evaluation.inspection import inspect_video
+        from vidgen.media.frames import folder_rate, open_source
+        from vidgen.system import cpus
+
+        cpus.limit(self.threads)
+        started = time.monotonic()
+        source = open_source(self.clip, start=self.start, end=self.end, frame_rate=folder_rate(self.fps))
+        before, findings = inspect_video(source)
+        boiling = {frame for finding in findings if finding.kind == "boiling" for frame in _frames_of(finding, source)}
+        options: dict[str, Any] = {"strength": self.strength, "quality": self.quality, "claim": claim}
+        measured = deflicker(source, self.output, boiling=boiling, holds_colors=self._holds_colors(findings), **options)
+        exposure, result = measured.exposure, open_source(self.output, frame_rate=source.frame_rate)
+        after, left = inspect_video(result)
+        self._explain(measured, source.name)
+        drift = ["slow change of color"] if _still_drifts(measured, result) else []
+        return {
+            "output": self.output,
+            "frames": len(exposure.scenes),
+            "size": list(source.size),
+            "scenes": exposure.scenes[-1] + 1,
+            "steadiness": {"before": _rounded(before.value), "after": _rounded(after.value)},
+            "left": [*dict.fromkeys(finding.title for finding in left), *drift],
+            "seconds": round(time.monotonic() - started, 1),
+        }
+
+    def _holds_colors(self, findings: Sequence[Finding]) -> Literal["never", "if_they_return", "always"]:
+        if self.color_drift == "remove":
+            return "always"
+        flickers = any(finding.kind == "color_flicker" for finding in findings)
+        return "if_they_return" if self.color_drift == "auto" and flickers else "never"
+
+    def _explain(self, measured: Measured, name: str) -> None:
+        """Say what `auto` has decided, and how to overrule it."""
+        if self.color_drift != "auto":
+            return
+        if measured.removed:
+            log.info("%s: removed a slow change of color %s; `color_drift` keep leaves it", name, _where(measured.removed))
+        if measured.kept:
+            advice = "if that is not the light, add `color_drift` remove"
+            log.warning("%s: colors change slowly %s; %s", name, _where(measured.kept), advice)
+
+
+def _where(drifts: Sequence[Drift]) -> str:
+    first, others = drifts[0].frames, len(drifts) - 1
+    return f"in frames {first[0]} to {first[-1]}" + f", and in {others} more of its scenes" * bool(others)
+
+
+def _still_drifts(measured: Measured, result: FrameSource) -> bool:
+    """Tell whether a slow change of color was kept, or could not be removed."""
+    from vidgen.editing.deflickering.drift import find_drifts
+
+    if measured.kept or not measured.removed:
+        return bool(measured.kept)
+    frames = progress.follow(result.native(), f"following the colors of {result.name}", result.num_frames)
+    return bool(find_drifts((frame.pixels for frame in frames), measured.exposure.scenes))
+
+
+def _frames_of(finding: Finding, source: FrameSource) -> range:
+    """Those of a finding, with the ones before and after, against which it was measured."""
+    first, stop = (source.index_at(Fraction(seconds)) for seconds in (finding.start, finding.end))
+    return range(first - 1, stop + 2)
+
+
+def _rounded(steadiness: float | None) -> float | None:
+    return None if steadiness is None else round(steadiness, 1)

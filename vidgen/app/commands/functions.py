@@ -1,0 +1,15 @@
+"""Commands as Python functions."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from vidgen.system.tasks import Task
+
+
+def call(kind: type[Task], /, **options: Any) -> dict[str, Any]:
+    """Run a command with the given options, under their current names or those of vidgen 0.2."""
+    from vidgen.app.jobs.driver import run
+
+    result: dict[str, Any] = run(kind.of(**options))
+    return result

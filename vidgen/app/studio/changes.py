@@ -1,0 +1,146 @@
+"""A change to learn: a clip with its corrected version, or with a few corrected frames. It is examined as the commands do."""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+from pydantic import Field
+
+from vidgen.app.studio.drafts import Draft
+from vidgen.app.studio.edits import Document
+from vidgen.app.studio.projects import Project
+from vidgen.editing.stylization import correction
+from vidgen.editing.stylization.keyframes import read_keys
+from vidgen.errors import InputError
+from vidgen.media.frames import open_source
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.system import durable
+from vidgen.training.plan import Request, plan
+from vidgen.training.survey import survey
+from vidgen.training.survey.pair_checks import check_pairs
+from vidgen.training.survey.pairs import pair_of_videos
+
+_COMPARED_SIZE = (64, 64)
+_THUMBNAIL_LEVELS = 4
+"""At that size, a thumbnail differs from its frame by less than this, on average."""
+_KEYS_PER_SECOND = 1
+
+
+class Learned(Document):
+    """A model of the change.
+
+    Attributes:
+        number: its name in the project's `models`.
+        method: `pairs`, or the one that `vidgen keyframes` chose.
+        comparison: as `vidgen train` reports it, but without the picture.
+    """
+
+    number: int = Field(ge=1)
+    method: str = "pairs"
+    comparison: dict[str, Any] | None = None
+
+
+class Change(Document):
+    """The content of `change.json`.
+
+    Attributes:
+        source, target: the reels of the original and of the corrected clip.
+        frames: instead of a target, the id of the corrected frames among the project's files.
+        is_guessed: whether nothing says which of two videos is the original.
+    """
+
+    source: str | None = None
+    target: str | None = None
+    frames: str | None = Field(default=None, max_length=200)
+    is_guessed: bool = False
+    learned: Learned | None = None
+
+    @classmethod
+    def of(cls, project: Project) -> Change:
+        """Return the stored change. Without one, it leads from the first of two videos to the second."""
+        if project.change.is_file():
+            return cls.read(project.change)
+        if len(project.details().videos) == 2:
+            return cls(source="video-1", target="video-2", is_guessed=True)
+        return cls()
+
+    def save(self, project: Project) -> None:
+        """Write `change.json`."""
+        durable.write_json(project.change, self.model_dump())
+
+
+def named_change(project: Project) -> Change | None:
+    """Return the change between a project's two videos, if `vidgen train` would read their folder as a pair."""
+    names, folder = project.details().videos, project.folder / "videos"
+    direction, _ = pair_of_videos(folder, [folder / name for name in names]) if len(names) == 2 else (None, ())
+    if direction is None:
+        return None
+    source, target = (f"video-{names.index(name) + 1}" for name in (direction.source, direction.target))
+    return Change(source=source, target=target)
+
+
+def are_corrected_frames(stills: Sequence[Path], clip: Path) -> bool:
+    """Tell whether all images show frames of a clip, and are not merely its thumbnails."""
+    try:
+        source = open_source(clip)
+        keys = read_keys(stills, source)
+    except InputError:
+        return False
+
+    def small(pixels: np.ndarray) -> np.ndarray:
+        return resize_image(np.ascontiguousarray(pixels[..., :3]), _COMPARED_SIZE).astype(np.float32)
+
+    differences = (np.abs(small(key) - small(source.read(index, index + 1)[0].pixels)).mean() for index, key in keys.items())
+    return any(difference > _THUMBNAIL_LEVELS for difference in differences)
+
+
+@dataclass(frozen=True)
+class Examination:
+    """What a training would do.
+
+    Attributes:
+        reasons, doubts: a sentence each.
+        sides: for corrected frames, the clip's own ones and the corrected ones.
+    """
+
+    reasons: tuple[str, ...]
+    doubts: tuple[str, ...] = ()
+    sides: tuple[Draft, Draft] | None = None
+
+
+@functools.lru_cache(maxsize=8)
+def examine_pair(source: Path, target: Path, _versions: str) -> Examination:
+    """Survey two clips and plan their training, as `vidgen train SOURCE --target TARGET` does.
+
+    Raises:
+        InputError: they are no pair.
+    """
+    found = survey(source, target)
+    planned = plan(found, Request(has_time_limit=True))
+    return Examination(planned.reasons, (*planned.warnings, *check_pairs(found.sequences)))
+
+
+@functools.lru_cache(maxsize=2)
+def examine_frames(clip: Path, frames: Path, _versions: str) -> Examination:
+    """Place corrected frames in their clip, and choose the method, as `vidgen keyframes` does.
+
+    Raises:
+        InputError: they do not belong to it.
+    """
+    source = open_source(clip)
+    keys = read_keys([frames], source)
+    originals, corrected = (Draft(source.size, _KEYS_PER_SECOND, len(keys)) for _ in range(2))
+    for index, key in keys.items():
+        originals.add(source.read(index, index + 1)[0].pixels)
+        corrected.add(np.ascontiguousarray(key[..., :3]))
+    placed = f"you corrected frame{'s' * (len(keys) > 1)} {', '.join(map(str, keys))} of {source.count()}"
+    if correction.keeps_detail(source, keys):
+        method = "the clip's detail is kept, so the model learns a correction of color and light"
+    else:
+        method = "the clip's detail is painted over, so the strokes follow its motion, and the model learns their style"
+    return Examination((placed, method), sides=(originals, corrected))

@@ -1,0 +1,198 @@
+"""Long-running jobs: functions in threads and vidgen commands in processes, one at a time per project."""
+
+from __future__ import annotations
+
+import json
+import logging
+import os
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from collections import deque
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, Literal
+
+from vidgen.app.studio.projects import describe_failure
+from vidgen.errors import InputError, VidgenError
+from vidgen.system import durable, platforms, progress
+from vidgen.system.progress import Pace, Update
+from vidgen.system.shadowing import variables_for_child
+
+log = logging.getLogger(__name__)
+
+State = Literal["running", "done", "failed", "stopped"]
+_NUM_LINES = 20
+
+
+class Stopped(Exception):
+    """A job was stopped."""
+
+
+@dataclass
+class Job:
+    """Work in the background, and the display of its progress.
+
+    Attributes:
+        kind: its name on the page: spread, learn, film, street, check, deflicker or that of another command.
+        progress: of its current task: `what`, `done`, `total`, `seconds_left`.
+        result: the command's JSON output.
+        error: why it failed, in one line.
+        draft: describes what the page can show of the result so far.
+    """
+
+    kind: str
+    process: subprocess.Popen[str] | None = None
+    started: float = field(default_factory=time.monotonic)
+    state: State = "running"
+    progress: dict[str, Any] = field(default_factory=dict)
+    result: dict[str, Any] = field(default_factory=dict)
+    error: str | None = None
+    is_stopping: bool = False
+    lines: deque[str] = field(default_factory=lambda: deque(maxlen=_NUM_LINES))
+    draft: Callable[[], dict[str, Any]] | None = None
+
+    def describe(self) -> dict[str, Any]:
+        """The job as JSON for the page."""
+        return {
+            "kind": self.kind,
+            "state": self.state,
+            "seconds": round(time.monotonic() - self.started, 1),
+            "progress": dict(self.progress),
+            "result": self.result,
+            "error": self.error,
+            "lines": list(self.lines),
+            "draft": None if (draft := self.draft) is None else draft(),
+        }
+
+    @contextmanager
+    def task(self, what: str, total: int | None) -> Iterator[Update]:
+        """Follow work in this process; an update raises `Stopped` once the user has stopped the job."""
+        pace = Pace(total)
+
+        def update(done: int) -> None:
+            if self.is_stopping:
+                raise Stopped
+            self.progress = {"what": what, "done": done, "total": total, "seconds_left": pace.seconds_left(done)}
+
+        update(0)
+        try:
+            yield update
+        finally:
+            self.progress = {}
+
+    def call(self, arguments: Sequence[object]) -> None:
+        """Run `vidgen ARGUMENTS` and follow its output; raises `InputError` if it fails."""
+        command = [sys.executable, "-m", "vidgen", "--json", *map(str, arguments)]
+        options = platforms.interruptible({**os.environ, **variables_for_child(), "VIDGEN_PROGRESS": "json"})
+        with tempfile.TemporaryFile() as output:
+            with subprocess.Popen(
+                command, stdout=output, stderr=subprocess.PIPE, text=True, errors="replace", **options
+            ) as process:
+                self.process = process
+                if self.is_stopping:
+                    self.stop()
+                for line in process.stderr or ():
+                    if line.startswith('{"progress":'):
+                        self.progress = json.loads(line)["progress"]
+                    elif line.strip():
+                        self.lines.append(line.strip())
+            output.seek(0)
+            self.result = _result_in(output.read().decode(errors="replace")) or self.result
+        if self.is_stopping:
+            raise Stopped
+        if process.returncode:
+            raise InputError(self.result.get("error") or (self.lines or [f"ended with exit code {process.returncode}"])[-1])
+
+    def stop(self) -> None:
+        """Ask the command to save and stop."""
+        self.is_stopping = True
+        if self.process is not None:
+            platforms.interrupt(self.process)
+
+
+class Jobs:
+    """The jobs of all projects."""
+
+    def __init__(self, folder: Path) -> None:
+        self._folder = folder
+        self._jobs: dict[str, Job] = {}
+        self._lock = threading.Lock()
+
+    def get(self, project: str) -> Job | None:
+        """The latest job of a project."""
+        return self._jobs.get(project)
+
+    def check_idle(self, project: str) -> None:
+        """Raise `InputError` if this studio or another one runs a job of a project."""
+        present = self._jobs.get(project)
+        if present is not None and present.state == "running":
+            raise InputError(f"{project}: is busy; wait for the job or stop it first")
+        if owner := durable.holder(self._lock_path(project)):
+            raise InputError(f"{project}: is busy in another studio ({owner}); wait for the job or stop it there")
+
+    def _lock_path(self, project: str) -> Path:
+        return self._folder / f".{project}.lock"
+
+    def start(self, project: str, kind: str, work: Callable[[Job], None]) -> dict[str, Any]:
+        """Start work for a project, and describe its job.
+
+        Raises:
+            InputError: the project is busy.
+        """
+        with self._lock:
+            self.check_idle(project)
+            reservation = ExitStack()
+            reservation.enter_context(durable.lock(self._lock_path(project)))
+            job = self._jobs[project] = Job(kind)
+        threading.Thread(target=self._run, args=(job, work, reservation), name="vidgen-studio-job", daemon=True).start()
+        return job.describe()
+
+    def stop(self, project: str) -> None:
+        """Ask the job of a project to save and stop."""
+        job = self._jobs.get(project)
+        if job is not None and job.state == "running":
+            job.stop()
+
+    def close(self) -> None:
+        """Stop all jobs; trainings save first."""
+        running = [job for job in self._jobs.values() if job.state == "running"]
+        for job in running:
+            job.stop()
+        for job in running:
+            if job.process is None:
+                continue
+            try:
+                job.process.wait(30)
+            except subprocess.TimeoutExpired:
+                job.process.kill()
+
+    def _run(self, job: Job, work: Callable[[Job], None], reservation: ExitStack) -> None:
+        try:
+            with reservation, progress.shown_on(job):
+                work(job)
+            job.state = "done"
+        except Stopped:
+            job.state = "stopped"
+        except Exception as error:
+            if not isinstance(error, VidgenError | OSError):
+                log.exception("the job %s failed", job.kind)
+            job.error, job.state = describe_failure(error, self._folder), "failed"
+        finally:
+            job.draft = None
+
+
+def _result_in(text: str) -> dict[str, Any]:
+    """Return the last JSON object in a command's output. Libraries and start-up scripts may print before and after it."""
+    result: dict[str, Any] = {}
+    end = 0
+    while (start := text.find("{", end)) >= 0:
+        try:
+            result, end = json.JSONDecoder().raw_decode(text, start)
+        except ValueError:
+            end = start + 1
+    return result

@@ -1,0 +1,119 @@
+"""What a dropped file shows: footage or label maps, and whether footage is a drive."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import NamedTuple
+
+import numpy as np
+
+from vidgen.errors import InputError, LossyLabelsError
+from vidgen.media import labels
+from vidgen.media.frames import Frame, FrameSource, MappedSource, open_source
+from vidgen.media.imaging.areas import flat_share
+from vidgen.media.imaging.conditions import resize_image
+from vidgen.media.label_colors import FootageError, UnknownColorError
+from vidgen.media.label_evidence import Reading, Regions
+from vidgen.media.label_recognition import LabelReader, sample_frames, table_beside
+from vidgen.media.label_restoration import open_label_maps
+
+STREET_TABLE = labels.named("cityscapes_lanes")
+"""The classes in which the page shows the label maps of a street, whichever table they use."""
+
+_NUM_IDS = range(4, 65)
+"""Values in a map of ids that no table explains; a mask or a logo has fewer."""
+_MIN_FLAT_SHARE = 0.7
+"""Of the pixels of a map of ids, which equal their neighbors to the left and above."""
+_SAMPLED_ROWS = 128
+
+
+class MapRecognition(NamedTuple):
+    """Whether a clip holds label maps, and what the user should know if that is in doubt."""
+
+    has_maps: bool
+    note: str | None = None
+
+
+def recognize_maps(path: Path) -> MapRecognition:
+    """Tell label maps from footage, as `vidgen translate street` would read them."""
+    try:
+        source = open_label_maps(path, STREET_TABLE)
+        frames = sample_frames(source)
+    except InputError as error:
+        is_damaged = isinstance(error, LossyLabelsError) and isinstance(error.__cause__, LossyLabelsError)
+        return MapRecognition(False, _if_maps(error) if is_damaged else None)
+    has_table = table_beside(source) is not None
+    if not has_table and all(frame.pixels.ndim == 2 and not _is_flat(frame.pixels) for frame in frames):
+        return MapRecognition(False)  # the levels of gray footage are ids of some large table
+    are_maps = has_table or all(map(_holds_ids, frames))
+    reader = LabelReader(STREET_TABLE)
+    try:
+        reader.inspect(source)
+        classes = [reader.read(frame).clip(0)[:: max(1, len(frame.pixels) // _SAMPLED_ROWS)] for frame in frames]
+    except FootageError:
+        return MapRecognition(False)
+    except InputError as error:
+        return MapRecognition(are_maps, _if_maps(error) if isinstance(error, UnknownColorError) else None)
+    objection = Reading(Regions.of(classes), STREET_TABLE).objection
+    if objection is None:
+        return MapRecognition(True)
+    if not are_maps:
+        return MapRecognition(False)
+    return MapRecognition(True, f"These label maps may show no street: {objection}. Check their table.")
+
+
+def _if_maps(error: InputError) -> str:
+    return f"This was opened as footage. If it was meant as label maps: {error}"
+
+
+def _is_flat(gray: np.ndarray) -> bool:
+    return flat_share(gray, with_above=True) > _MIN_FLAT_SHARE
+
+
+def _holds_ids(frame: Frame) -> bool:
+    return frame.pixels.ndim == 2 and len(np.unique(frame.pixels)) in _NUM_IDS and _is_flat(frame.pixels)
+
+
+def shows_drive(frame: np.ndarray) -> bool:
+    """Whether a frame, uint8 [H,W,3], looks down a road, as `vidgen label --street` demands.
+
+    Raises:
+        CheckpointError: DINOv2 cannot be downloaded.
+    """
+    from vidgen.labeling.street import StreetLabeler, shows_street
+    from vidgen.labeling.street.network import work_size
+
+    return shows_street(StreetLabeler().still(resize_image(frame, work_size(frame.shape))))
+
+
+class ColoredMaps(MappedSource):
+    """Label maps in the colors of the classes that a street model reads in them; in arbitrary colors if it cannot.
+
+    Args:
+        encoding: name of their table; by default it is recognized.
+    """
+
+    def __init__(self, path: Path, encoding: str | None = None) -> None:
+        try:
+            source: FrameSource = open_label_maps(path, STREET_TABLE)
+        except LossyLabelsError:
+            source = open_source(path)
+        super().__init__(source)
+        reader = LabelReader(STREET_TABLE, None if encoding is None else labels.named(encoding))
+        self._reader: LabelReader | None = reader
+        try:
+            reader.inspect(source)
+        except InputError:  # making a street reports it
+            self._reader = None
+
+    def change(self, pixels: np.ndarray) -> np.ndarray:
+        return self._changed(Frame(pixels, 0, self.name)).pixels
+
+    def _changed(self, frame: Frame) -> Frame:
+        if self._reader is not None:
+            colors = STREET_TABLE.colorize(self._reader.read(frame))
+        elif frame.pixels.ndim == 2:
+            colors = np.array(labels.distinct_colors(256), np.uint8)[frame.pixels.astype(np.uint8)]
+        else:
+            colors = frame.pixels
+        return Frame(colors, frame.pts, frame.name, frame.duration)

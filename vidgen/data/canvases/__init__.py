@@ -1,0 +1,1 @@
+"""Training clips whose inputs are canvases of the street renderer."""

@@ -1,0 +1,1 @@
+"""vid2vid and the other translators, their layers, and their files."""

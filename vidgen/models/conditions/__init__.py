@@ -1,0 +1,1 @@
+"""The inputs of a model: their settings, and how frames become its tensors."""

@@ -1,0 +1,236 @@
+"""The background branch: it gives each pixel a surface and a place on it, and looks that place up."""
+
+from __future__ import annotations
+
+import math
+from typing import NamedTuple
+
+import torch
+from torch import Tensor
+from torch.nn import functional as F
+
+from vidgen.models.vid2vid.generators.street_hd import grids, ground, outlines, walls
+from vidgen.models.vid2vid.generators.street_hd.camera import Camera
+from vidgen.models.vid2vid.generators.street_hd.catalog import (
+    CAMERA_HEIGHT_M,
+    FLOOR_M,
+    FOCAL_LENGTH,
+    GROUND,
+    HOUSE_M,
+    NUM_CLASSES,
+    NUM_HOUSES,
+    ROOF_M,
+    SWATCHES,
+    Surface,
+)
+from vidgen.models.vid2vid.generators.street_hd.ground import Road, Rows
+from vidgen.models.vid2vid.generators.street_hd.textures import Places, Textures
+from vidgen.models.vid2vid.generators.street_hd.walls import Lots
+
+_TEXTURES = tuple(NUM_HOUSES + max(0, surface - 1) for surface in Surface)
+"""The number of each surface's texture. Each house has its own."""
+SIZES_M = tuple(
+    SWATCHES[0 if surface == Surface.HOUSE else texture].size_m for surface, texture in zip(Surface, _TEXTURES, strict=True)
+)
+_LAYERS = tuple(next((number for number, layer in enumerate(walls.LAYERS) if surface in layer), 0) for surface in Surface)
+_MIN_CONFIRMED = 0.25
+"""A label is kept if the network finds at least this share of it in its cell."""
+FLOOR, ROOF = FLOOR_M / HOUSE_M, ROOF_M / HOUSE_M
+REPEATED_FLOOR = 1 - ROOF - FLOOR
+"""The heights of a floor and of the roof, and where the floor that repeats begins, in heights of a house's texture."""
+_FLOOR_CHANGE = 0.2
+"""A house whose height changes gains a floor within this share of a floor's height."""
+PAINT_BRIGHTNESS = 0.9
+GAP_OPENNESS, GAP_CONTRAST = 0.3, 0.3
+"""Leaves of average brightness give way where so much around them is open. Those twice as bright last for so much longer."""
+MIN_OPENNESS, MAX_OPENNESS = 0.02, 0.4
+"""Deep in a crown there are no gaps, and leaves that are labeled one by one do not all give way."""
+_FRINGE, _FRINGE_WAVES = 0.045, (0.083, 0.031, 0.0127, 0.0053)
+"""The edge of a tree is a sum of waves of these lengths in frame widths, like boughs, twigs and leaves."""
+
+
+class Columns(NamedTuple):
+    """What each surface would show in each column of pixels if it were upright, [N,len(Surface),W] each.
+
+    Attributes:
+        texture, across, step_across: see `Places`.
+        at_horizon, scale: the height at the horizon, and that of a frame width, in heights of the texture.
+    """
+
+    texture: Tensor
+    across: Tensor
+    step_across: Tensor
+    at_horizon: Tensor
+    scale: Tensor
+
+
+class Layout(NamedTuple):
+    """A background, reduced to what each column and each row of a frame need.
+
+    Attributes:
+        eaves: [N,1,W], where the roof of each column's house begins, in heights of its texture.
+        above_horizon: [N,H,1], in frame widths.
+        fringe_px: [N,H,1], whole pixels by which a tree reaches over its neighbor in each row.
+        edge_m, openness: [N,H,W], see `outlines.road_edge` and `outlines.openness`.
+    """
+
+    columns: Columns
+    eaves: Tensor
+    above_horizon: Tensor
+    fringe_px: Tensor
+    rows: Rows
+    road: Road
+    edge_m: Tensor
+    openness: Tensor
+
+
+class Scenery(NamedTuple):
+    """The carried state of a background, ready to be drawn.
+
+    Attributes:
+        heading: [N,1,1], the radians by which the camera has turned to the right.
+        town: [NUM_LOTS] in 0..1, the random numbers that choose the house of each lot.
+    """
+
+    camera: Camera
+    heading: Tensor
+    lots: Lots
+    road: Road
+    town: Tensor
+
+
+def corrections(shares: Tensor, probabilities: Tensor) -> tuple[Tensor, Tensor]:
+    """Tell which labels the network confirms, and which surface it sees in their place otherwise.
+
+    Args:
+        shares: see `grids.class_shares`, [N,C,h,w].
+        probabilities: of the surfaces, [N,len(Surface),h,w].
+
+    Returns:
+        1 or 0 for each class in each cell, [N,h,w,NUM_CLASSES], and the likeliest broad surface, int64 [N,2h,2w].
+    """
+    is_confirmed = probabilities > _MIN_CONFIRMED * shares[:, : len(Surface)]
+    broad = probabilities[:, : Surface.POLE].contiguous(memory_format=torch.channels_last)
+    likeliest = F.interpolate(broad, scale_factor=2, mode="bilinear").permute(0, 2, 3, 1).argmax(3)
+    return F.pad(is_confirmed.permute(0, 2, 3, 1).float(), (0, NUM_CLASSES - len(Surface))), likeliest
+
+
+def surfaces_of(classes: Tensor, is_confirmed: Tensor, likeliest: Tensor) -> Tensor:
+    """Choose the `Surface` of each pixel of some classes, int64 [N,H,W], given their `corrections`.
+
+    Pixels keep their labels, and so their exact outlines. Those of objects, and those whose label the network rejects, take the
+    surface that it predicts.
+    """
+    (count, rows, columns, _), size = is_confirmed.shape, (classes.shape[1], classes.shape[2])
+    cells = grids.nearest(torch.arange(rows * columns, device=classes.device).view(rows, columns), size)
+    classes = classes.clamp(max=NUM_CLASSES - 1)
+    is_kept = is_confirmed.flatten(1).gather(1, (NUM_CLASSES * cells + classes).view(count, -1)) > 0
+    return torch.where(is_kept.view_as(classes), classes, grids.nearest(likeliest, size))
+
+
+def layout_of(scenery: Scenery, shares: Tensor, height: int) -> Layout:
+    """Prepare a background for frames of so many rows, given the shares of its surfaces at half the working size."""
+    lots = Lots(*(values[:, list(_LAYERS)] for values in scenery.lots))
+    width, device = lots.number.shape[2], lots.number.device
+    x, y = grids.middles(width, device), grids.middles(height, device)[:, None] * (height / width)
+    surfaces = torch.arange(len(Surface), device=device)[:, None]
+    is_house, is_sky = surfaces == Surface.HOUSE, surfaces == Surface.SKY
+    width_m, height_m = x.new_tensor(SIZES_M).T[..., None]
+    chance = scenery.town[lots.number % walls.NUM_LOTS]
+
+    # The sky is a wall at a distance of one meter that only turns with the camera.
+    across_m = torch.where(is_sky, scenery.heading + torch.atan(x / FOCAL_LENGTH), lots.across_m)
+    columns = Columns(
+        texture=torch.where(is_house, (NUM_HOUSES * chance).floor(), x.new_tensor(_TEXTURES)[:, None]),
+        across=across_m / width_m + chance * (surfaces == Surface.FOLIAGE),
+        step_across=torch.where(is_sky, 0, lots.step_m / width_m),
+        at_horizon=(~is_sky * CAMERA_HEIGHT_M / height_m).expand_as(chance),
+        scale=torch.where(is_sky, 1 / FOCAL_LENGTH, CAMERA_HEIGHT_M / lots.disparity) / height_m,
+    )
+    eaves = _eaves(lots.top_m[:, Surface.HOUSE, None] / HOUSE_M)
+    above_horizon = scenery.camera.horizon - y
+    fringe_px = sum(_FRINGE * wave**0.7 * width * torch.sin(math.tau * above_horizon / wave) for wave in _FRINGE_WAVES)
+    rows = ground.rows_of(y, width, scenery.road, scenery.camera)
+    smooth = torch.cat([outlines.road_edge(shares, scenery.camera.horizon, height / width), outlines.openness(shares)], dim=1)
+    edge_m, openness = grids.resized(smooth, (height, width)).unbind(1)
+    return Layout(columns, eaves, above_horizon, torch.as_tensor(fringe_px).round(), rows, scenery.road, edge_m, openness)
+
+
+def draw(textures: Textures, surfaces: Tensor, layout: Layout) -> tuple[Tensor, Tensor]:
+    """Return the colors [N,3,H,W] of some surfaces [N,H,W], and those surfaces with their curbs and the gaps between leaves."""
+
+    def colors_of(surfaces: Tensor) -> Tensor:
+        places = Places(*(maps.flatten(0, 1) for maps in places_of(surfaces, layout)))
+        return textures(places).unflatten(1, surfaces.shape[:2]).transpose(0, 1)
+
+    # At the rim of a crown, the shadows between the leaves become gaps. So the outline travels with the texture.
+    with torch.no_grad():
+        brightness = (colors_of(surfaces)[:, 1] + 1) / leaf_level(textures)
+    openness = layout.openness.abs()
+    is_open = (openness > MIN_OPENNESS) & (openness.clamp(max=MAX_OPENNESS) > GAP_OPENNESS + GAP_CONTRAST * (brightness - 1))
+    behind = torch.where(layout.openness > 0, Surface.SKY, Surface.HOUSE)
+    surfaces = torch.where(is_open & (surfaces == Surface.FOLIAGE), behind, surfaces)
+
+    # Curbs and markings change the light, so that the grain of the road shows through.
+    on_ground = layout.rows.at(grids.middles(surfaces.shape[2], surfaces.device))
+    is_ground, (of_curbs, is_stone) = is_one_of(surfaces, GROUND), ground.curbs(on_ground, layout.edge_m)
+    surfaces = torch.where(is_ground & is_stone, Surface.ROAD, surfaces)
+    markings = ground.markings(on_ground, layout.road, layout.edge_m) * (surfaces == Surface.ROAD)
+    gain = torch.where(is_ground, of_curbs, 1) + PAINT_BRIGHTNESS * markings
+    return (colors_of(surfaces) + 1) * gain[:, None] - 1, surfaces
+
+
+def leaf_level(textures: Textures) -> Tensor:
+    """Return the mean green of the foliage, from 0 to 2."""
+    return 1 + textures.mean_colors()[1, _TEXTURES[Surface.FOLIAGE]]
+
+
+def places_of(surfaces: Tensor, layout: Layout) -> Places:
+    """Return the place that each pixel of some surfaces [N,H,W] shows."""
+    width = surfaces.shape[2]
+
+    # Leaves take the plane of a column a little aside, so that two trees do not meet in a straight line.
+    own = torch.arange(width, device=surfaces.device)
+    chosen = (own + layout.fringe_px.long() * (surfaces == Surface.FOLIAGE)).clamp(0, width - 1)
+    entries = (width * surfaces + chosen).flatten(1)
+    column = Columns(*(values.flatten(1).gather(1, entries).view(surfaces.shape) for values in layout.columns))
+    across = torch.addcmul(column.across, column.step_across, (own - chosen).to(column.across.dtype))
+
+    # A house repeats its second floor up to its eaves. Other walls are mirrored above their top.
+    up = torch.addcmul(column.at_horizon, column.scale, layout.above_horizon)
+    on_facade = torch.minimum(up, REPEATED_FLOOR + (up - REPEATED_FLOOR) % FLOOR).abs()
+    on_house = torch.where(up > layout.eaves, 1 - ROOF + (up - layout.eaves) % ROOF, on_facade)
+    down = torch.where(surfaces == Surface.HOUSE, 1 - on_house, (up % 2 - 1).abs())
+    upright = across, down, column.step_across, column.scale / width
+
+    on_ground = layout.rows.at(grids.middles(width, surfaces.device))
+    length_m, width_m = (up.new_tensor(sides_m)[surfaces] for sides_m in zip(*SIZES_M, strict=True))
+    flat = (
+        (on_ground.along_m + layout.road.along_m) / length_m,
+        (on_ground.across_m + layout.road.aside_m) / width_m,
+        on_ground.step_along_m / length_m,
+        on_ground.step_across_m / width_m,
+    )
+    is_ground = is_one_of(surfaces, GROUND)
+    return Places(column.texture.long(), *(torch.where(is_ground, *both) for both in zip(flat, upright, strict=True)))
+
+
+def disparity_of(surfaces: Tensor, scenery: Scenery, of_poles: Tensor, frame_height: float) -> Tensor:
+    """Return the disparity with which surfaces [N,h,w] are drawn, given that of the poles [N,h,w]."""
+    _, y = grids.positions(surfaces, frame_height)
+    columns = scenery.lots.disparity
+    of_walls = grids.nearest(columns, (columns.shape[1], surfaces.shape[2])).gather(1, surfaces.new_tensor(_LAYERS)[surfaces])
+    disparity = torch.where(is_one_of(surfaces, GROUND), F.relu(y - scenery.camera.horizon), of_walls)
+    return torch.where(surfaces == Surface.POLE, of_poles, disparity) * (surfaces != Surface.SKY)
+
+
+def is_one_of(surfaces: Tensor, wanted: tuple[Surface, ...]) -> Tensor:
+    """Return the mask of some surfaces in a map."""
+    return torch.tensor([surface in wanted for surface in Surface], device=surfaces.device)[surfaces]
+
+
+def _eaves(top: Tensor) -> Tensor:
+    """Return where the roof of a house begins: above a whole number of floors, except while that number changes."""
+    floors = ((top - ROOF - REPEATED_FLOOR) / FLOOR).clamp(min=0) + 0.5
+    whole = floors.floor()
+    return REPEATED_FLOOR + FLOOR * (whole + ((floors - whole - 1) / _FLOOR_CHANGE + 1).clamp(min=0))

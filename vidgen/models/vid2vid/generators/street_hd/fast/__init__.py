@@ -1,0 +1,13 @@
+"""Shortcuts for inference with `street-hd`. The steps that touch every pixel are compiled loops for a CPU.
+
+Each function names the plain one whose result it gives, and calls that wherever kernels do not apply. The only difference is that
+the kernels read textures in 8 bits.
+"""
+
+from vidgen.models.vid2vid.generators.street_hd.fast.blending import blended
+from vidgen.models.vid2vid.generators.street_hd.fast.crops import crops_of
+from vidgen.models.vid2vid.generators.street_hd.fast.motion import normal_equations
+from vidgen.models.vid2vid.generators.street_hd.fast.objects import covered
+from vidgen.models.vid2vid.generators.street_hd.fast.scenery import background_of, shaded, surfaces_of
+
+__all__ = ["background_of", "blended", "covered", "crops_of", "normal_equations", "shaded", "surfaces_of"]

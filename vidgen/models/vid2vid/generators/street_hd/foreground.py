@@ -1,0 +1,148 @@
+"""The foreground branch: it gives each object of the cast a style and a paint, and finds the places on it. `layers` draws them."""
+
+from __future__ import annotations
+
+import math
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional as F
+
+from vidgen.models.vid2vid.generators.street_hd import fast, grids
+from vidgen.models.vid2vid.generators.street_hd.camera import Camera
+from vidgen.models.vid2vid.generators.street_hd.cast import Cast
+from vidgen.models.vid2vid.generators.street_hd.catalog import (
+    CROP,
+    CROP_SIZE,
+    FIRST_STYLES,
+    FOCAL_LENGTH,
+    FRAME_ANGLE,
+    KINDS,
+    PAINTS,
+    USUAL_PAINTS,
+)
+from vidgen.models.vid2vid.generators.street_hd.layers import Sheet
+from vidgen.models.vid2vid.generators.street_hd.perception import Sight
+from vidgen.models.vid2vid.generators.street_hd.places import (
+    Objects,
+    PlaceNetwork,
+    object_textures,
+    of_kinds,
+    shares_of_box,
+    turn_of,
+)
+
+_MAX_ANGLE = 1.2
+"""Radians from the middle of the frame; no frame reaches further."""
+_GATE_CELLS = 6.0
+"""How steeply an object ends behind the scenery."""
+_THICKENING_CELLS = 0.35
+"""No cell lies wholly inside the tire of a bicycle, which would vanish without this."""
+_STRIDING = (0.25, 0.6)
+"""A figure stands below the first of these probabilities that it strides, and swings fully above the second."""
+
+
+class Foreground(nn.Module):
+    """See the module.
+
+    Args:
+        follows_outlines: whether figures read their labels.
+    """
+
+    def __init__(self, *, follows_outlines: bool = True) -> None:
+        super().__init__()
+        self.follows_outlines = follows_outlines
+        self.places = PlaceNetwork()
+        self.textures = object_textures()
+
+    def forward(self, cast: Cast, sight: Sight, chances: Tensor, size: tuple[int, int]) -> Sheet:
+        """Find the places on the objects of N frames of this (height, width).
+
+        Args:
+            chances: [NUM_IDENTITIES,2] in 0..1, the random numbers that choose the style and the paint of each identity.
+        """
+        cast, horizon = _in_use(cast), sight.camera.horizon
+        objects = objects_of(cast, chances)
+        grid = _grid_of_crops(objects.box, horizon, size[0] / size[1])
+        (outline,) = _in_crops(sight.figures, grid)
+        crops = fast.crops_of(self.places, objects, outline[:, None] * self.follows_outlines)
+
+        # An object is whole, except where the network sees scenery that is nearer.
+        is_scenery, log_disparity = _in_crops(sight.occluders, grid)
+        is_nearer = log_disparity - cast.disparity.clamp(min=1e-6).log().view(-1, 1, 1)
+        is_hidden = torch.minimum(is_scenery - 0.5, is_nearer * _GATE_CELLS)
+        is_thin = of_kinds(objects.style, [kind.is_thin for kind in KINDS])[:, None, None]
+        distance = torch.minimum(crops.distance + _THICKENING_CELLS * is_thin, -_GATE_CELLS * is_hidden)
+        crops = crops._replace(across=crops.across + turn_of(objects)[:, None, None], distance=distance)
+
+        # How fast the places change from pixel to pixel chooses the mipmaps.
+        left, top, right, bottom = CROP
+        sides_per_cell = horizon.new_tensor([(right - left) / CROP_SIZE[1], (bottom - top) / CROP_SIZE[0]])
+        cells_px = objects.box[:, 2:] * FOCAL_LENGTH * size[1] * sides_per_cell
+        step_across = F.pad(crops.across.diff(dim=2), (1, 0)).abs() / cells_px[:, 0, None, None]
+        step_down = F.pad(crops.down.diff(dim=1), (0, 0, 1, 0)).abs() / cells_px[:, 1, None, None]
+        maps = torch.stack([*crops, step_across, step_down]).flatten(1, 2)[None]
+        cell_px = (cells_px[:, 0] * cells_px[:, 1]).sqrt()
+        return Sheet(objects, cast.is_drawn.flatten(), maps, cell_px, horizon, _motions(cast, sight.camera).flatten(0, 1))
+
+
+def objects_of(cast: Cast, chances: Tensor) -> Objects:
+    """Give each object of a batch its style and its paint; the arguments are those of `Foreground.forward`."""
+    cast = Cast(*(field.flatten(0, 1) for field in cast))
+    of_style, of_paint = chances[cast.identity[:, 0].long()].unbind(1)
+    first, count = (cast.kind @ of_style.new_tensor([FIRST_STYLES, [kind.num_styles for kind in KINDS]]).T).unbind(1)
+    usual = of_paint.new_tensor([PAINTS[name] for name in USUAL_PAINTS])[(len(USUAL_PAINTS) * of_paint).long()]
+    swing = ((cast.stride - _STRIDING[0]) / (_STRIDING[1] - _STRIDING[0])).clamp(0, 1)
+    phase = math.tau * (cast.phase + of_paint[:, None])
+    return Objects(
+        style=(first + count * of_style).long(),
+        view=torch.atan2(cast.view[:, 1], cast.view[:, 0]),
+        box=torch.cat([cast.box[:, :2], cast.box[:, 2:].exp()], dim=1),
+        paint=torch.lerp(usual, cast.paint[:, :3], cast.paint[:, 3:]),
+        gait=swing * torch.cat([phase.cos(), phase.sin()], dim=1),
+    )
+
+
+def _in_use(cast: Cast) -> Cast:
+    """Leave out the rows at the end that are not drawn. An exported graph has fixed shapes, and keeps them all."""
+    if torch.compiler.is_compiling():
+        return cast
+    count = max(1, int(cast.is_drawn.sum(1).max()))
+    return Cast(*(field[:, :count] for field in cast))
+
+
+def _motions(cast: Cast, camera: Camera) -> Tensor:
+    """Return `Sheet.motions`, [N,K,4]: the flow that takes the part of each box within the frame to where it was."""
+    angle, drop, log_sides = cast.box.split([1, 1, 2], dim=2)
+    angle_before, drop_before, log_sides_before = cast.box_before.split([1, 1, 2], dim=2)
+    width, height = log_sides.exp().split(1, dim=2)
+    shrinking_across, shrinking_down = (log_sides_before - log_sides).exp().split(1, dim=2)
+
+    # Follow two opposite corners.
+    ends = angle.new_tensor([-0.5, 0.5])
+    angles = angle.clamp(-FRAME_ANGLE, FRAME_ANGLE) + ends * width.clamp(max=FRAME_ANGLE / 2)
+    angles_before = (angle_before + (angles - angle) * shrinking_across).clamp(-_MAX_ANGLE, _MAX_ANGLE)
+    x, x_before = (FOCAL_LENGTH * torch.tan(both) for both in (angles, angles_before))
+    _, y = grids.off_cylinder(angles.mean(2, keepdim=True), drop + ends * height)
+    _, y_before = grids.off_cylinder(angles_before.mean(2, keepdim=True), drop_before + ends * height * shrinking_down)
+
+    def line_through(now: Tensor, before: Tensor) -> list[Tensor]:
+        slope = (before - now).diff(dim=2) / now.diff(dim=2).clamp(min=1e-6)
+        return [(before - now - slope * now)[..., :1], slope]
+
+    down = line_through(y + camera.horizon, y_before + camera.horizon + camera.pitch)
+    return torch.cat([*line_through(x, x_before), *down], dim=2)
+
+
+def _grid_of_crops(box: Tensor, horizon: Tensor, frame_height: float) -> Tensor:
+    """Return where the cells of the K crops of each frame lie in it, from -1 to 1; [N,K*h,w,2]."""
+    across, down = shares_of_box(CROP_SIZE, box.device)
+    angle, drop, width, height = box.view(len(horizon), -1, 1, 1, 4).unbind(-1)
+    x, below_horizon = grids.off_cylinder((angle + width * across).clamp(-_MAX_ANGLE, _MAX_ANGLE), drop + height * down)
+    return 2 * torch.stack([x.expand_as(below_horizon), (below_horizon + horizon[:, None]) / frame_height], dim=-1).flatten(1, 2)
+
+
+def _in_crops(maps: Tensor, grid: Tensor) -> Tensor:
+    """Read maps [N,C,h,w] of whole frames in all crops; [C,M,*CROP_SIZE]."""
+    sampled = F.grid_sample(maps.contiguous(), grid, padding_mode="border", align_corners=False)
+    return sampled.transpose(0, 1).reshape(maps.shape[1], -1, *CROP_SIZE)

@@ -1,0 +1,177 @@
+"""Draws objects from their places, and lays them over one another.
+
+Objects cover little of a frame, so they are drawn in blocks of pixels, and only in the blocks that they touch. A block shows its
+nearest few objects.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+import torch
+from torch import Tensor
+from torch.nn import functional as F
+
+from vidgen.models.vid2vid.generators.street_hd import grids
+from vidgen.models.vid2vid.generators.street_hd.background import is_one_of
+from vidgen.models.vid2vid.generators.street_hd.catalog import CROP, CROP_SIZE, FOCAL_LENGTH, GROUND, Surface
+from vidgen.models.vid2vid.generators.street_hd.places import Crops, Objects, is_solid, shaded
+from vidgen.models.vid2vid.generators.street_hd.textures import Places, Textures
+
+BLOCK_PX = 8
+NUM_LAYERS = 3
+REACH_PX = 1.5 * BLOCK_PX
+"""An object may touch a block whose middle lies this near to it."""
+_FAINT_SHADOW = 0.05
+SHADOW_FADE = 14.0
+"""A shadow fades out within the reciprocal of this share of its crop."""
+BOTTOM = 0.999
+"""Textures repeat, so a place below this would show the roof."""
+
+
+class Covered(NamedTuple):
+    """N frames with their objects: the image [N,3,H,W], its flow [N,2,H,W], and the opacity [N,1,H,W] of objects and shadows."""
+
+    image: Tensor
+    flow: Tensor
+    opacity: Tensor
+
+
+class Sheet(NamedTuple):
+    """All that is needed to draw the M = N * K objects of N frames. Those of each frame are ordered from near to far.
+
+    Attributes:
+        maps: [1,C,M*h,w], one crop below the other: the fields of `Crops`, and the texture that a pixel covers across and down.
+        cell_px: [M], about how many pixels a cell of the crop spans.
+        horizon: [N,1,1].
+        motions: [M,4]. An object's flow at a position is (a + b * x, c + d * y), in frame widths.
+    """
+
+    objects: Objects
+    opacity: Tensor
+    maps: Tensor
+    cell_px: Tensor
+    horizon: Tensor
+    motions: Tensor
+
+    @property
+    def inside_px(self) -> Tensor:
+        """The pixels by which each cell lies inside its object, [M,h,w]. From the top of its shadow downward, this is 0."""
+        crops = Crops(*self.maps[0, : len(Crops._fields)].unflatten(1, (-1, CROP_SIZE[0])))
+        may_be_shaded = (crops.shadow.amax(2, keepdim=True) > _FAINT_SHADOW).cumsum(1) > 0
+        return torch.where(may_be_shaded, 0, crops.distance * self.cell_px[:, None, None])
+
+    def on_cylinder(self, like: Tensor) -> tuple[Tensor, Tensor]:
+        """Return the angles [w] and the drops below the horizon [N,h,w] of the middles of a map's square cells."""
+        x, y = grids.positions(like, like.shape[-2] / like.shape[-1])
+        return grids.onto_cylinder(x, y - self.horizon)
+
+
+def draw(textures: Textures | None, sheet: Sheet, surfaces: Tensor, image: Tensor, flow: Tensor) -> Covered:
+    """Draw the objects of N frames over a background with its flow. Their shadows are black, and partly opaque.
+
+    Args:
+        textures: None draws the places as a checkerboard.
+        surfaces: int64 [N,H,W], of the background. Its poles hide all objects but plates, and only its ground takes shadows.
+    """
+    count, height, width = surfaces.shape
+
+    # Find the objects of each block. Each layer then has at most one.
+    angles, drops = (_in_blocks(one.expand(count, height, width)) for one in sheet.on_cylinder(surfaces))
+    touches = _touched_blocks(sheet, *sheet.on_cylinder(surfaces[:, ::BLOCK_PX, ::BLOCK_PX]))
+    depths = touches.cumsum(1) * touches
+    first_objects = touches.shape[1] * torch.arange(count, device=surfaces.device)[:, None]
+
+    # Lay the layers over one another, from far to near, with colors that are multiplied by their opacity.
+    behind = _in_blocks(surfaces)
+    x, y = (_in_blocks(one.expand(count, height, width)) for one in grids.positions(surfaces, height / width))
+    canvas = angles.new_zeros(7, *angles.shape)
+    for depth in range(NUM_LAYERS, 0, -1):
+        is_used, owners = (depths == depth).float().max(1)
+        blocks = _chosen(is_used.flatten())
+        owners = (first_objects + owners).flatten()[blocks]
+        pixels = _pixels(textures, sheet, owners, angles[blocks], drops[blocks], behind[blocks])
+        colors, opacity, cover = (pixels * is_used.flatten()[blocks, None]).split([3, 1, 1])
+        a, b, c, d = width * sheet.motions[owners].T[..., None]
+        motion = cover * torch.stack([a + b * x[blocks], c + d * y[blocks]])
+        light, moving = canvas[:, blocks].split([4, 3])
+        over = torch.cat([colors, opacity]) + light * (1 - opacity), torch.cat([motion, cover]) + moving * (1 - cover)
+        canvas = canvas.index_copy(1, blocks, torch.cat(over))
+
+    colors, opacity, motion, cover = _out_of_blocks(canvas, (count, height, width)).split([3, 1, 2, 1], dim=1)
+    return Covered(colors + (image + 1) * (1 - opacity) - 1, motion + flow * (1 - cover), opacity)
+
+
+def _pixels(textures: Textures | None, sheet: Sheet, owners: Tensor, angles: Tensor, drops: Tensor, behind: Tensor) -> Tensor:
+    """Draw one object in each of B blocks; [5,B,P].
+
+    Returns the colors from 0 to 2 times the opacity, that opacity, and the opacity without the shadow.
+    """
+    across, down = _in_crop(sheet.objects.box[owners][:, None], angles, drops)
+    *fields, step_across, step_down = _sampled(sheet.maps, owners[:, None], across, down)
+    crop = Crops(*fields)
+    styles = sheet.objects.style[owners, None].expand_as(across)
+    places = Places(styles, crop.across, crop.down.clamp(0.0, BOTTOM), step_across, step_down)
+    paints = sheet.objects.paint[owners].T[..., None]
+    colors = places.as_colors() if textures is None else shaded(textures(places), paints, crop.gain, crop.sheen)
+
+    # The shadow fades out toward the edge of the crop, and nothing lies beyond it.
+    inside = (SHADOW_FADE * (0.5 - torch.maximum((across - 0.5).abs(), (down - 0.5).abs()))).clamp(0, 1)
+    is_shown = (inside > 0) & ~((behind == Surface.POLE) & is_solid(styles))
+    cover = (0.5 + crop.distance * sheet.cell_px[owners, None]).clamp(0, 1) * is_shown
+    shadow = crop.shadow * inside * is_one_of(behind, GROUND)
+    opacity = torch.lerp(shadow, torch.ones_like(shadow), cover)
+    return sheet.opacity[owners, None] * torch.cat([cover * (colors + 1).clamp(0, 2), opacity[None], cover[None]])
+
+
+def _chosen(is_used: Tensor) -> Tensor:
+    """Return the numbers of the blocks in use; for an exported graph, those of all blocks."""
+    if torch.compiler.is_compiling():
+        return torch.arange(len(is_used), device=is_used.device)
+    if not is_used.any():
+        return torch.arange(1, device=is_used.device)
+    return is_used.nonzero()[:, 0]
+
+
+def _in_crop(box: Tensor, angles: Tensor, drops: Tensor) -> tuple[Tensor, Tensor]:
+    """Convert places on the cylinder to shares of the crop of a box [...,4], from 0 to 1."""
+    left, top, right, bottom = CROP
+    middle_angle, middle_drop, width, height = box.unbind(-1)
+    return ((angles - middle_angle) / width - left) / (right - left), ((drops - middle_drop) / height - top) / (bottom - top)
+
+
+def _sampled(maps: Tensor, owners: Tensor, across: Tensor, down: Tensor) -> Tensor:
+    """Read the maps of a `Sheet` at shares [A,B] of some objects' crops; [C,A,B]."""
+    rows = CROP_SIZE[0] * owners + (CROP_SIZE[0] * down).clamp(0.5, CROP_SIZE[0] - 0.5)
+    grid = torch.stack([across.expand_as(rows), rows / maps.shape[2]], dim=-1)
+    return F.grid_sample(maps, 2 * grid[None] - 1, padding_mode="border", align_corners=False)[0]
+
+
+def _touched_blocks(sheet: Sheet, angles: Tensor, drops: Tensor) -> Tensor:
+    """Tell which blocks each object or its shadow may touch, bool [N,K,B], given `Sheet.on_cylinder` of the blocks."""
+    count, rows, columns = drops.shape
+    box = sheet.objects.box.view(count, -1, 1, 1, 4)
+    across, down = _in_crop(box, angles, drops[:, None])
+    left, top, right, bottom = CROP
+    half_block = 0.5 / (FOCAL_LENGTH * columns)
+    is_in_crop = ((across - 0.5).abs() < 0.5 + half_block / (box[..., 2] * (right - left))) & (
+        (down - 0.5).abs() < 0.5 + half_block / (box[..., 3] * (bottom - top))
+    )
+
+    owners = torch.arange(len(sheet.opacity), device=drops.device)[:, None]
+    across, down = (shares.expand_as(down).reshape(len(owners), -1) for shares in (across, down))
+    is_near = _sampled(sheet.inside_px.flatten(0, 1)[None, None], owners, across, down)[0] > -REACH_PX
+    return (is_near & (sheet.opacity[:, None] > 0)).view(count, -1, rows * columns) & is_in_crop.flatten(2)
+
+
+def _in_blocks(maps: Tensor) -> Tensor:
+    """[N,H,W] -> [B,BLOCK_PX**2]."""
+    count, height, width = maps.shape
+    return maps.reshape(count, height // BLOCK_PX, BLOCK_PX, width // BLOCK_PX, BLOCK_PX).transpose(2, 3).reshape(-1, BLOCK_PX**2)
+
+
+def _out_of_blocks(blocks: Tensor, shape: tuple[int, int, int]) -> Tensor:
+    """[C,B,BLOCK_PX**2] -> [N,C,H,W]."""
+    count, height, width = shape
+    tiled = blocks.view(-1, count, height // BLOCK_PX, width // BLOCK_PX, BLOCK_PX, BLOCK_PX)
+    return tiled.permute(1, 0, 2, 4, 3, 5).reshape(count, -1, height, width)

@@ -1,0 +1,166 @@
+"""The generator of `street-hd`, from a label map to the parts of a frame.
+
+    label map ─► perceive ─► camera, walls, road ─► places ─► textures ─► shading ─► background ─┐
+       memory ────►│                                                                             ├─► picture, flow ─► blend ─► frame
+                   └─► tracks ─► cast ─► places on objects ─► textures ─► foreground ────────────┘    previous frame ───┘
+        later tracks, if any ─────┘
+
+`forward` takes these steps for one frame. From a file, `vidgen.inference.pipeline` runs them at once for different frames. The
+networks work at a fixed low resolution, and only the lookups at the size of the frame.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional as F
+
+from flow.warp import in_frame
+from vidgen.models.networks.layers import without_autocast
+from vidgen.models.vid2vid.generators.street_hd import background, decoder, fast, grids, layers, outlines, perception, tracks
+from vidgen.models.vid2vid.generators.street_hd.cast import Cast
+from vidgen.models.vid2vid.generators.street_hd.catalog import CELL_PX, SWATCH_HEIGHT, SWATCHES, Group, Surface
+from vidgen.models.vid2vid.generators.street_hd.foreground import Foreground
+from vidgen.models.vid2vid.generators.street_hd.geometry import GeometryNetwork, Labels
+from vidgen.models.vid2vid.generators.street_hd.layers import Sheet
+from vidgen.models.vid2vid.generators.street_hd.perception import Memory, Sight
+from vidgen.models.vid2vid.generators.street_hd.textures import Textures
+
+NUM_CHANCES = 3 * tracks.NUM_IDENTITIES
+"""How many random numbers choose a video's town, styles and paints."""
+
+
+class Picture(NamedTuple):
+    """N frames before they are blended with their past. Images have the size of the frame, and colors in -1..1.
+
+    Attributes:
+        image, background: with the objects, and without them.
+        flow: [N,2,H,W], pixels into the previous frame.
+        opacity: [N,1,H,W], of the objects and their shadows.
+        surfaces: int64 [N,H,W], of the background.
+        gains: see `decoder.Shading`.
+        disparity, features, hints: at half the working size; see `decoder.MaskNetwork`.
+        is_new: bool [N], True where a shot begins.
+    """
+
+    image: Tensor
+    background: Tensor
+    flow: Tensor
+    opacity: Tensor
+    surfaces: Tensor
+    gains: Tensor
+    disparity: Tensor
+    features: Tensor
+    hints: Tensor
+    is_new: Tensor
+
+
+class Blending(NamedTuple):
+    """How N pictures are blended with their past; [N,1,h,w] each, at half the working size.
+
+    Attributes:
+        mask: 1 takes the new picture, and 0 the warped frame.
+    """
+
+    mask: Tensor
+    mask_logits: Tensor
+
+
+class StreetNetwork(nn.Module):
+    """See the module.
+
+    Args:
+        classes: what `catalog.class_of` gives for each label.
+        carries_places: False finds the places anew in every frame, which shows what carrying them achieves.
+        follows_outlines: see `Foreground`.
+    """
+
+    classes: Tensor
+
+    def __init__(self, classes: Sequence[int], *, carries_places: bool = True, follows_outlines: bool = True) -> None:
+        super().__init__()
+        self.carries_places = carries_places
+        self.register_buffer("classes", torch.tensor([*classes, Group.UNKNOWN]), persistent=False)  # the last one for -1
+        self.geometry = GeometryNetwork()
+        self.textures = Textures([swatch.width for swatch in SWATCHES], SWATCH_HEIGHT, num_halvings=6)
+        self.foreground = Foreground(follows_outlines=follows_outlines)
+        self.shader = decoder.Shader()
+        self.mask = decoder.MaskNetwork()
+
+    def perceive(self, labels: Tensor, instances: Tensor | None, memory: Memory, is_first: Tensor, chances: Tensor) -> Sight:
+        """Read one frame of N videos.
+
+        Args:
+            labels, instances: [N,H,W], with sides that are multiples of `layers.BLOCK_PX`.
+            memory: that of the previous `Sight`, or `perception.first_memory`.
+            is_first: bool [N], True where a video begins.
+            chances: [NUM_CHANCES] in 0..1, the same in all frames of a video.
+        """
+        size = labels.shape[1], labels.shape[2]
+        read = Labels.of(self.classes[grids.nearest(labels, grids.working_size(size)).long()], instances)
+        return perception.perceive(
+            self.geometry, read, memory, is_first, chances, size[0] / size[1], carries_places=self.carries_places
+        )
+
+    def surfaces(self, labels: Tensor, sight: Sight) -> Tensor:
+        """Choose the surface of each pixel of the background, int64 [N,H,W]."""
+        return fast.surfaces_of(self.classes, labels, sight.is_confirmed, sight.likeliest)
+
+    def forward(self, surfaces: Tensor, sight: Sight, cast: Cast, chances: Tensor) -> Picture:
+        """Draw the background and the objects of one frame of N videos."""
+        size = surfaces.shape[1], surfaces.shape[2]
+        frame_height, camera = size[0] / size[1], sight.camera
+        shares = _shares_of(surfaces)
+        with without_autocast(shares):
+            scenery = perception.scenery_of(sight.memory, chances, size[1])
+            colors, surfaces = fast.background_of(self.textures, surfaces, background.layout_of(scenery, shares, size[0]))
+
+            # The flow follows from the depth at which the background is drawn.
+            coarse = grids.nearest(surfaces, grids.working_size(size))[:, ::2, ::2]
+            of_poles = grids.resized(sight.log_nearest, shares.shape[2:]).exp()[:, 0]
+            disparity = background.disparity_of(coarse, scenery, of_poles, frame_height)
+            coarse_flow = camera.flow(*grids.positions(disparity, frame_height), disparity) * (coarse[:, None] != Surface.HOOD)
+
+        shares = _shares_of(surfaces)  # now with the gaps between leaves, whose sky is as bright as any other
+        shading = decoder.with_round_poles(self.shader(shares, disparity[:, None]), outlines.pole_light(shares))
+        drawn = fast.shaded(colors, surfaces, shading)
+        sheet = self._sheet(sight, cast, chances, size)
+        with without_autocast(shares):
+            image, flow, opacity = fast.covered(
+                self.foreground.textures, sheet, surfaces, drawn, grids.resized(size[1] * coarse_flow, size)
+            )
+        hints = torch.cat([grids.nearest(opacity, shares.shape[2:]), F.interpolate(sight.doubts, scale_factor=2)], dim=1)
+        return Picture(
+            image, drawn, flow, opacity, surfaces, shading.gains, disparity[:, None], shading.features, hints, sight.is_new
+        )
+
+    def blending(self, picture: Picture, previous: Tensor, fixed_mask: float | None = None) -> Blending:
+        """Decide where the previous frame [N,3,H,W] is of use to a picture. A `fixed_mask` takes the place of that decision."""
+        width, size = previous.shape[3], picture.disparity.shape[2:]
+        flow = grids.nearest(picture.flow, size)
+        difference = grids.nearest(picture.image.detach(), size) - grids.sampled_along(previous.detach(), flow)
+        is_inside = in_frame(flow * (size[1] / width)).float()
+        evidence = difference.abs().amax(1, keepdim=True), flow / width, is_inside
+        logits = self.mask(picture.features.detach(), picture.hints.detach(), *evidence)
+        mask = torch.sigmoid(logits) if fixed_mask is None else torch.full_like(logits, fixed_mask)
+        return Blending(torch.where(grids.per_video(picture.is_new, mask) | (is_inside == 0), 1.0, mask), logits)
+
+    def places(self, picture: Picture, sight: Sight, cast: Cast, chances: Tensor) -> Tensor:
+        """Show the places of a picture's background and objects as checkerboards."""
+        surfaces, size = picture.surfaces, (picture.surfaces.shape[1], picture.surfaces.shape[2])
+        layout = background.layout_of(perception.scenery_of(sight.memory, chances, size[1]), _shares_of(surfaces), size[0])
+        image = background.places_of(surfaces, layout).as_colors().transpose(0, 1)
+        return layers.draw(None, self._sheet(sight, cast, chances, size), surfaces, image, picture.flow).image
+
+    def _sheet(self, sight: Sight, cast: Cast, chances: Tensor, size: tuple[int, int]) -> Sheet:
+        sheet: Sheet = self.foreground(cast, sight, chances.view(-1, 3)[:, :2], size)
+        return sheet
+
+
+def _shares_of(surfaces: Tensor) -> Tensor:
+    """Return the share of each surface at half the working size."""
+    coarse = grids.nearest(surfaces, grids.working_size((surfaces.shape[1], surfaces.shape[2])))
+    return grids.class_shares(coarse, CELL_PX // 2, len(Surface))

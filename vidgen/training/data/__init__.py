@@ -1,0 +1,1 @@
+"""Reads data sets, and makes the clips from which a model learns."""

@@ -1,0 +1,188 @@
+"""Checks whether inputs and targets show the same thing at the same place and time, and says in words where they do not."""
+
+from __future__ import annotations
+
+import itertools
+import logging
+import math
+from collections.abc import Iterator, Sequence
+
+import numpy as np
+
+from vidgen.errors import InputError
+from vidgen.media import paths
+from vidgen.media.imaging.motion import reduced
+from vidgen.media.imaging.pixels import as_levels
+from vidgen.media.imaging.registration import Displacement
+from vidgen.media.sampling import spread_over
+from vidgen.system import progress
+from vidgen.training.data.deep_pairs import in_working_space
+from vidgen.training.data.sequences import Sequence as Clip
+from vidgen.training.survey.alignment import LEAST_MOVE_PIXELS, STRONG_FIT, WINDOW_FRAMES, Misalignment, find_misalignment, input_of
+from vidgen.training.survey.scenes import LEAST_FIT, signature
+
+log = logging.getLogger(__name__)
+
+_MOST_PAIRS, _MOST_PIXELS = 1500, 200_000_000
+"""Up to so many pairs, with so many pixels in their targets, every pair is compared before a training."""
+_WINDOW_COST, _MOST_WINDOWS = 2 * WINDOW_FRAMES, 16
+"""A window costs about as much as so many pairs, and in a video a seek besides."""
+_REGISTERED_IN_CLIP, _MOST_REGISTERED = 5, 100
+_MOST_DESCRIBED = 5
+"""So many faulty clips are reported; then the check ends."""
+_NUM_SAMPLES = 5
+_SAME_RATE = 0.01
+_THUMBNAIL_ROWS = 360
+_GRAY_LEVELS = 2
+"""A frame whose channels differ by no more than this has no color."""
+_SAME_EDGES = 0.6
+_EXTREME_LEVELS, _MOST_EXTREMES = 16, 0.5
+"""A matte has more than this share of its pixels within so many levels of black or white."""
+
+
+def check_pairs(clips: Sequence[Clip], *, is_thorough: bool = False) -> list[str]:
+    """Compare the two sides of clips that have one input, and return a sentence for each doubt.
+
+    Args:
+        is_thorough: compare every pair, however many there are. By default, long footage is sampled in every clip.
+
+    Raises:
+        InputError: the inputs equal their targets, or a frame cannot be read.
+    """
+    is_upscaled, clips = clips[0].upscale > 1, [clip.at_input_size() for clip in clips]
+    places = [(clip, index) for clip in clips for index in spread_over(range(clip.num_frames), _NUM_SAMPLES)]
+    samples = spread_over(places, _NUM_SAMPLES)
+    if not is_upscaled and all(np.array_equal(*_pair(*sample)) for sample in samples) and all(map(_is_unchanged, clips)):
+        raise InputError(f"{input_of(clips[0]).name}: has the same pixels as {clips[0].target.name}, so there is nothing to learn")
+
+    usual_fit = np.median([_fit(*_pair(*sample)) for sample in samples])
+    misalignments = _misalignments(clips, is_thorough, needs_common_edges=bool(usual_fit >= STRONG_FIT))
+    doubts = list(itertools.islice(misalignments, _MOST_DESCRIBED))
+    if usual_fit < LEAST_FIT and not doubts:
+        log.info("the two sides share too few edges to check their alignment; 'vidgen data preview' shows them side by side")
+    if len(doubts) == _MOST_DESCRIBED:
+        doubts.append(f"more pairs may be misaligned; the check ended after these {_MOST_DESCRIBED}")
+    doubts += _differing_rates(clips)
+    if all(_only_loses_color(*_pair(*sample)) for sample in samples):
+        doubts.append("the input has colors, but the target is gray; are they swapped?")
+    return doubts
+
+
+def _pair(clip: Clip, index: int) -> tuple[np.ndarray, np.ndarray]:
+    target, given = clip.read(index).values()
+    return given.pixels, target.pixels
+
+
+def _fit(given: np.ndarray, target: np.ndarray) -> float:
+    return float(signature(given) @ signature(target))
+
+
+def _is_unchanged(clip: Clip) -> bool:
+    """Compare all bits, since a change may lie above white, or between the levels of 8 bits."""
+    (deep,), _ = in_working_space([clip])
+    pairs = (pair.values() for pair in deep.frames())
+    return all(np.array_equal(as_levels(first.pixels), as_levels(second.pixels)) for first, second in pairs)
+
+
+def _only_loses_color(given: np.ndarray, target: np.ndarray) -> bool:
+    """Whether the target is a gray copy of a colored input, and not a matte or a depth map."""
+    given, target = reduced(given, _THUMBNAIL_ROWS), reduced(target, _THUMBNAIL_ROWS)
+    if np.ptp(given, axis=2).max() <= _GRAY_LEVELS or np.ptp(target, axis=2).max() > _GRAY_LEVELS:
+        return False
+    is_matte = np.mean((target < _EXTREME_LEVELS) | (target > 255 - _EXTREME_LEVELS)) > _MOST_EXTREMES
+    return not is_matte and _fit(given, target) >= _SAME_EDGES
+
+
+def _differing_rates(clips: Sequence[Clip]) -> Iterator[str]:
+    for clip in clips:
+        source, target = input_of(clip), clip.target
+        if source.has_clock and target.has_clock and abs(source.frame_rate / target.frame_rate - 1) > _SAME_RATE:
+            rates = f"{source.name} has {float(source.frame_rate):.4g} frames per second, and {target.name}"
+            yield f"{rates} {float(target.frame_rate):.4g}; frames are paired in order, not by time"
+            return
+
+
+def _misalignments(clips: Sequence[Clip], is_thorough: bool, *, needs_common_edges: bool) -> Iterator[str]:
+    """Describe the first fault of each clip. The time that this takes is limited by sampling, unless it is to be thorough."""
+    num_pairs = sum(clip.num_frames for clip in clips)
+    num_pixels = sum(clip.num_frames * math.prod(clip.target.size) for clip in clips)
+    share = 1.0 if is_thorough else min(1.0, _MOST_PAIRS / num_pairs, _MOST_PIXELS / num_pixels)
+    if share < 1:
+        log.info("a sample of the %d pairs is checked for alignment; 'vidgen data check' compares all of them", num_pairs)
+    if num_pairs == len(clips):
+        clips = spread_over(clips, math.ceil(share * num_pairs))
+    windows = [_num_windows(clip, share) for clip in clips]
+    total = sum(WINDOW_FRAMES * count if count else clip.num_frames for clip, count in zip(clips, windows, strict=True))
+    registered = set(spread_over(range(len(clips)), len(clips) if is_thorough or num_pairs > len(clips) else _MOST_REGISTERED))
+    in_each = _REGISTERED_IN_CLIP if is_thorough else int(np.clip(_MOST_REGISTERED // len(clips), 1, _REGISTERED_IN_CLIP))
+
+    with progress.task("checking the pairs", total) as update:
+        num_done = itertools.count(1)
+        for number, (clip, num_windows) in enumerate(zip(clips, windows, strict=True)):
+            fault = find_misalignment(
+                clip,
+                num_windows=num_windows,
+                num_registered=in_each if number in registered else 0,
+                needs_common_edges=needs_common_edges,
+                step=lambda: update(min(total, next(num_done))),
+            )
+            if fault is not None:
+                yield _described(clip, fault)
+
+
+def _num_windows(clip: Clip, share: float) -> int | None:
+    """Return at how many places a clip is compared if there is time for a share of its pairs; None for everywhere."""
+    if share == 1 or clip.num_frames <= _WINDOW_COST:
+        return None
+    return int(np.clip(share * clip.num_frames // _WINDOW_COST, 1, _MOST_WINDOWS))
+
+
+def _described(clip: Clip, fault: Misalignment) -> str:
+    where = f"{input_of(clip).name} and {clip.target.name}{_stretch(clip, fault)}"
+    causes = [_described_offset(fault, fault.first == clip.first)] if fault.offset else []
+    causes += [_described_displacement(fault.displacement)] if fault.displacement else []
+    if not causes:
+        return f"the pairs may be misaligned: {where}: input and target have hardly any edges in common"
+    return f"the pairs are misaligned: {where}: {'; '.join(causes)}"
+
+
+def _stretch(clip: Clip, fault: Misalignment) -> str:
+    """Say which frames are at fault, counted from 0, and with the names of their files."""
+    files = input_of(clip).paths
+
+    def frame(index: int) -> str:
+        return f"{index} ({paths.display(files[index].name)})" if len(files) > 1 else str(index)
+
+    if clip.target.count() == 1:
+        return ""
+    if fault.last is None:
+        return f", from frame {frame(fault.first)} on"
+    if fault.last == fault.first:
+        return f", in frame {frame(fault.first)}"
+    return f", in frames {frame(fault.first)} to {frame(fault.last)}"
+
+
+def _described_offset(fault: Misalignment, is_at_start: bool) -> str:
+    frames = f"{abs(fault.offset)} frame{'s' * (abs(fault.offset) > 1)}"
+    earlier, later = ("input", "target") if fault.offset > 0 else ("target", "input")
+    if fault.may_be_larger:
+        return f"the {later} is at least {frames} behind the {earlier}"
+    found = f"the {later} is {frames} behind the {earlier}"
+    if is_at_start and fault.last is None:
+        return f"{found}; remove {frames} from its start, and from the {earlier}'s end"
+    return f"{found}, as if frames were dropped from the {earlier} or repeated in the {later}"
+
+
+def _described_displacement(found: Displacement) -> str:
+    """Name the parts of a displacement that matter, or at least its largest."""
+    half_sides = np.array(found.size[::-1]) / 2
+    (x, y), percents = found.shift.round().astype(int), 100 * (found.zoom - 1)
+    is_even = np.ptp(found.zoom) * half_sides.min() < LEAST_MOVE_PIXELS
+    zoom = f"{percents.mean():+.1f} %" if is_even else f"{percents[0]:+.1f} % in width and {percents[1]:+.1f} % in height"
+    pixels_moved = {
+        f"shifted by about x={x}, y={y} pixels": np.abs(found.shift).max(),
+        f"zoomed by about {zoom}": np.abs((found.zoom - 1) * half_sides).max(),
+        f"rotated by about {found.rotation_degrees:.1f} degrees": abs(math.radians(found.rotation_degrees)) * half_sides.max(),
+    }
+    least = min(LEAST_MOVE_PIXELS, max(pixels_moved.values()))
+    return "the target is " + " and ".join(words for words, pixels in pixels_moved.items() if pixels >= least)

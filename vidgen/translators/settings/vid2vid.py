@@ -1,5 +1,0 @@
-"""Registers the declarations of vid2vid, which are in `vidgen.vid2vid.settings`. Does not import torch."""
-
-from vidgen.vid2vid.settings import Config, Generator, inputs, pretrained
-
-__all__ = ["Config", "Generator", "inputs", "pretrained"]

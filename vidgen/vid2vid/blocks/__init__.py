@@ -1,1 +1,0 @@
-"""Parts of the generators, mostly for motion. Layers that other translators use too are in `vidgen.networks`."""

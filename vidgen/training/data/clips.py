@@ -28,7 +28,6 @@ from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable
 from vidgen.media.stills import class_name
 from vidgen.models.conditions.builder import ConditionBuilder, distances, sketch_layer
-from vidgen.models.vid2vid.generators.street_hd.catalog import TRUTH_SOURCES
 from vidgen.system import plugins
 from vidgen.training.data import augment
 from vidgen.training.data.camera_flow import CameraFlows
@@ -231,7 +230,8 @@ class Clips:
 
     def _truth_of(self, stage: Stage) -> str | None:
         """Return the kind of the renderer's truth from which a stage learns instead of clips, if any."""
-        return next((name for name in stage.mixture if name in TRUTH_SOURCES and name not in self._sources), None)
+        others = (name for name in stage.mixture if name not in self._sources)
+        return next((name for name in others if name in plugins.find("ground truth").SOURCES), None)
 
     @functools.cached_property
     def _truth(self) -> GroundTruth:

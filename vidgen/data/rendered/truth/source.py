@@ -23,6 +23,7 @@ from vidgen.models.vid2vid.generators.street_hd.catalog import (
     SEQUENCES,
     SWATCH_HEIGHT,
     SWATCHES,
+    TRUTH_SOURCES,
 )
 from vidgen.types import Batch, Condition
 
@@ -32,6 +33,8 @@ _PORTRAITS_PER_SAMPLE = 4
 
 class TruthSource:
     """The truth of the rendered data set in a folder."""
+
+    SOURCES = TRUTH_SOURCES
 
     def __init__(self, root: Path, seed: int) -> None:
         self._folder, self._seed = root / files.FOLDER, seed

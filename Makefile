@@ -49,11 +49,12 @@ mutants: .venv/.ready ## change lines one by one, and see whether a test notices
 kill: .venv/.ready ## end trainings, translations and evaluations at random moments, RUNS=100 times
 	.venv/bin/python tools/stress/kill.py --runs $(or $(RUNS),100)
 
-lint: lint-here lint-windows ## check style and types
+lint: lint-here lint-windows ## check style, imports and types
 
 lint-here: .venv/.ready
 	.venv/bin/ruff check .
 	.venv/bin/ruff format --check .
+	.venv/bin/lint-imports --no-logo
 	.venv/bin/mypy
 
 lint-windows: .venv/.ready

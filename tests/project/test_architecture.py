@@ -1,4 +1,7 @@
-"""The rules of the house, checked from the syntax trees: who may import whom, and what is never written."""
+"""The rules of the house, checked from the syntax trees: who uses which library, and what is never written.
+
+`lint-imports` checks the floors, which pyproject.toml lists.
+"""
 
 from __future__ import annotations
 
@@ -13,82 +16,16 @@ import pytest
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 
-# A room imports itself and rooms of smaller numbers. `vidgen/__init__.py` is the front door: it opens any room, and gives
-# the version to all.
-FLOORS = {
-    "flow": 0,
-    "errors": 1,
-    "durable": 1,
-    "deprecation": 1,
-    "system": 0,
-    "kernels": 1,
-    "progress": 1,
-    "file_types": 1,
-    "keeping": 1,
-    "types": 1,
-    "config": 2,
-    "tasks": 2,
-    "runtime": 2,
-    "networks": 2,
-    "imaging": 2,
-    "translators": 3,
-    "vid2vid": 3,
-    "media": 3,
-    "metrics": 3,
-    "weights": 4,
-    "data": 5,
-    "scene": 5,
-    "streets": 5,
-    "deflickering": 6,
-    "stylization": 7,
-    "training": 6,
-    "inference": 6,
-    "evaluation": 6,
-    "labeling": 6,
-    "single_image": 6,
-    "jobs": 7,
-    "editing": 7,
-    "looks": 7,
-    "drives": 7,
-    "street_photos": 7,
-    "model": 7,
-    "nn": 7,
-    "pages": 8,
-    "studio": 8,
-    "commands": 9,
-    "cli": 10,
-    "__main__": 11,
-}
-BESIDE = {
-    ("durable", "errors"),
-    ("progress", "errors"),
-    ("keeping", "errors"),
-    ("tasks", "config"),  # a task is one of its settings
-    ("drives", "looks"),  # whose cache it shares
-    ("data", "scene"),
-    ("data", "streets"),
-    ("scene", "streets"),  # whose camera carries footage beyond its clip
-    ("studio", "pages"),  # whose server it uses
-    ("runtime", "networks"),
-    ("single_image", "training"),  # whose loop it uses
-    ("single_image", "inference"),
-    ("single_image", "labeling"),  # whose labels give a street photo its depth
-}
-"""Who may import whom on the same floor."""
 FRONT_DOOR = "vidgen"
 SHARED = {"base", "settings", "cascade", "clip_cascade"}  # files of the translators' room that are no translators
-REGISTER_VID2VID = {"vidgen.models.translators.vid2vid", "vidgen.models.translators.settings.vid2vid"}
-TRANSLATOR_INTERFACE = {"vidgen.models.translators.base", "vidgen.models.translators.settings"}
 KINDLESS = ("recurrence", "model", "stages", "losses")
 ONLY_IN = {
-    "av": {f"vidgen.media.{name}" for name in ("cameras", "conversion", "decoding", "encoding", "tracks")},
-    "PIL": {"vidgen.media.images", "vidgen.media.color"},
-    "llvmlite": {"vidgen.models.kernels.machine_code"},
+    **{name: {"vidgen.media"} for name in ("av", "PIL", "OpenImageIO")},
     "click": {"vidgen.app.cli"},
+    "rich": {"vidgen.app.cli"},
     "yaml": {"vidgen.system.config", "vidgen.media.photo_sets.formats"},  # the last reads the files of other programs
     **{
-        name: set()
-        for name in ("openvino", "pickle", "dill", "marshal", "shelve", "joblib", "tarfile", "torchvision.io", "decord", "imageio")
+        name: set() for name in ("openvino", "pickle", "dill", "marshal", "shelve", "joblib", "torchvision.io", "decord", "imageio")
     },
 }
 LOADERS = {"vidgen.models.weights.state_dicts", "flow.engines"}  # the last: RAFT's published files
@@ -146,10 +83,6 @@ class Source:
     name: str
     tree: ast.Module
 
-    @property
-    def room(self) -> str:
-        return room_of(self.name)
-
     @cached_property
     def nodes(self) -> list[ast.AST]:
         return list(ast.walk(self.tree))
@@ -165,12 +98,6 @@ class Source:
                     full = f"{node.module}.{alias.name}"
                     ours = node.module.split(".")[0] in ("vidgen", "flow")
                     yield Import(node.module if ours and full not in known else full, node.lineno, id(node) in top)
-
-
-def room_of(module: str) -> str:
-    """flow, vidgen's own front door, or the part of vidgen that a module belongs to."""
-    parts = module.split(".")
-    return parts[0] if parts[0] == "flow" or len(parts) == 1 else parts[1]
 
 
 def module_name(path: Path) -> str:
@@ -201,11 +128,9 @@ def is_within(target: str, module: str) -> bool:
 
 
 def import_faults(source: Source) -> Iterator[str]:
-    """Imports that the floors or the list of single owners forbid."""
+    """Imports that the list of single owners forbids."""
     for item in source.imports(KNOWN):
         where = f"{source.name}:{item.line}"
-        if is_within(item.target, "vidgen") or is_within(item.target, "flow"):
-            yield from floor_faults(source, item.target, where)
         for library, owners in ONLY_IN.items():
             if is_within(item.target, library) and not any(is_within(source.name, owner) for owner in owners):
                 yield f"{where}: imports {library}, which only {' and '.join(sorted(owners)) or 'nobody'} may"
@@ -213,27 +138,6 @@ def import_faults(source: Source) -> Iterator[str]:
             yield f"{where}: imports {item.target} at the top, which costs every start seconds"
         if any(part in ("tools", "tests") for part in item.target.split(".")[:1]):
             yield f"{where}: imports {item.target}, which is not shipped"
-
-
-def floor_faults(source: Source, target: str, where: str) -> Iterator[str]:
-    room, target_room = source.room, room_of(target)
-    if source.name == FRONT_DOOR or (target == FRONT_DOOR and room != "flow") or room == target_room != "translators":
-        return
-    if {room, target_room} == {"translators", "vid2vid"}:
-        if source.name not in REGISTER_VID2VID and target not in TRANSLATOR_INTERFACE:
-            yield f"{where}: imports {target}; vid2vid only uses the translators' interface, and only its registration uses it"
-    elif room == target_room == "translators":
-        if target != "vidgen.models.translators" and target not in _allowed(source):
-            yield f"{where}: a translator imports the translator {target}; shared blocks go down to networks"
-    elif target == FRONT_DOOR or (FLOORS[target_room] >= FLOORS[room] and (room, target_room) not in BESIDE):
-        yield f"{where}: {room} imports {target}, which is not below it"
-
-
-def _allowed(source: Source) -> set[str]:
-    """What a file of the translators' room may import of it: what is shared, its own settings, and the cascades'."""
-    name = source.name.rpartition(".")[2]
-    own = (f"settings.{name}", "settings.cascade", "settings.clip_cascade")
-    return {f"vidgen.models.translators.{name}" for name in (*SHARED, *own)}
 
 
 def call_faults(source: Source) -> Iterator[str]:
@@ -252,7 +156,7 @@ def call_faults(source: Source) -> Iterator[str]:
         for key in ("shell", "allow_pickle"):
             if key in keywords and not is_literal(keywords[key], False):
                 yield f"{where}: {name}(..., {key}=...)"
-        if source.room != "flow" and source.name not in OPENERS and writes(node, name):
+        if not is_within(source.name, "flow") and source.name not in OPENERS and writes(node, name):
             yield f"{where}: {name or ast.unparse(node.func)} writes; vidgen.system.durable does that"
 
 
@@ -286,11 +190,7 @@ def form_faults(source: Source) -> Iterator[str]:
             yield f"{source.name}: {part} says nothing about what is in it"
 
 
-def test_every_room_has_a_floor(sources: list[Source]) -> None:
-    assert {source.room for source in sources} - {FRONT_DOOR} <= set(FLOORS)
-
-
-def test_rooms_import_only_from_below_and_libraries_have_one_owner(sources: list[Source]) -> None:
+def test_libraries_have_one_owner(sources: list[Source]) -> None:
     assert [fault for source in sources for fault in import_faults(source)] == []
 
 
@@ -314,26 +214,15 @@ def test_imports_run_in_no_circle(sources: list[Source]) -> None:
         pytest.fail(" <- ".join(error.args[1]))
 
 
-def test_nothing_new_builds_on_what_is_kept_for_stored_models(sources: list[Source]) -> None:
-    def is_kept(module: str) -> bool:
-        return ".legacy." in module or ".earlier." in module
-
-    current = [source for source in sources if not is_kept(source.name)]
-    users = {source.name for source in current if any(is_kept(item.target) for item in source.imports(KNOWN))}
-    assert users == {"vidgen.training.data.clips", "vidgen.data.street", "vidgen.models.vid2vid.kinds"}
-
-
 def test_the_recurrence_and_its_training_ask_for_no_kind_of_generator(sources: list[Source]) -> None:
     shared = [source for source in sources if source.name.startswith(tuple(f"vidgen.models.vid2vid.{name}" for name in KINDLESS))]
     assert len(shared) >= len(KINDLESS)
     for source in shared:
         assert not [node.lineno for node in source.nodes if dotted(node).endswith("config.generator")], source.name
-        assert not [item for item in source.imports(KNOWN) if ".generators" in item.target], source.name
 
 
 def test_training_asks_for_no_kind_of_generator(sources: list[Source]) -> None:
     for source in (source for source in sources if source.name.startswith("vidgen.training.")):
-        assert not [item for item in source.imports(KNOWN) if "vid2vid" in item.target], source.name
         assert not [node.lineno for node in source.nodes if dotted(node).endswith("generator.kind")], source.name
 
 
@@ -351,21 +240,10 @@ def test_the_training_loop_names_no_translator_and_no_file_format(sources: list[
 @pytest.mark.parametrize(
     ("module", "code"),
     [
-        ("flow.warp", "from vidgen.errors import InputError"),
-        ("vidgen.models.networks.layers", "from vidgen.system.config import Settings"),
-        ("vidgen.evaluation.metrics.quality", "from vidgen.models.weights import files"),
-        ("vidgen.models.translators.singan", "from vidgen.models.translators.vid2vid import Config"),
-        ("vidgen.models.translators.singan", "from vidgen.models.translators.settings.vid2vid import Config"),
-        ("vidgen.models.translators.settings.singan", "from vidgen.models.translators.singan import SinGAN"),
-        ("vidgen.models.translators.vid2vid", "def f():\n    from vidgen.media import video"),
-        ("vidgen.models.translators.singan", "from vidgen.models.vid2vid.recurrence import Carry"),
-        ("vidgen.models.vid2vid.model", "from vidgen.models.translators.pix2pix import Config"),
-        ("vidgen.media.images", "import av"),
-        ("vidgen.media.video", "from PIL import Image"),
+        ("vidgen.inference.model", "import av"),
+        ("vidgen.editing.clips", "from PIL import Image"),
         ("vidgen.app.commands.train", "import click"),
-        ("vidgen.app.jobs.driver", "from vidgen.app.commands import translate"),
         ("vidgen.training.run", "from yaml import safe_load"),
-        ("vidgen.training.data.clips", "import vidgen.training.loop"),
         ("vidgen.evaluation.metrics.quality", "import torchvision"),
         ("vidgen.media.images", "from torchvision import io"),
         ("vidgen.models.weights.state_dicts", "import pickle"),

@@ -73,7 +73,7 @@ def write_canvas_run() -> None:
 def write_look() -> None:
     _write_video("look/drive.mp4", _example("flicker.mp4", 2, (144, 256)))
     run("label look/drive.mp4 --street --instances look/objects.mkv")
-    run("train look/drive.mp4 --street -o look/mine")
+    run("train look/drive.mp4 --street --with-frames -o look/mine")
     for name, model in STREET_MODELS.items():
         np.savez_compressed(f"{name}/expected.npz", changes=generator_changes(Path(model)), **stills_of(Path(model)))
 

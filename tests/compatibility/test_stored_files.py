@@ -16,10 +16,12 @@ import vidgen
 from tests import stored
 from tests.scenes import error
 from vidgen.app.jobs import ledger
+from vidgen.errors import CheckpointError
 from vidgen.labeling import head
 from vidgen.media import labels
 from vidgen.media.images import read_image
 from vidgen.models.scene.footage import Footage
+from vidgen.models.weights.files import pack, read_weights
 from vidgen.system import config
 from vidgen.training import settings as run_settings
 
@@ -99,7 +101,7 @@ def test_a_stored_street_model_makes_the_street_of_its_own_photos(kept: Path) ->
 
 
 def test_a_stored_street_model_keeps_all_its_weights_and_photos_when_it_is_written_again(kept: Path) -> None:
-    stored.run("models slim streets/model.safetensors -o again.safetensors")
+    stored.run("models slim streets/model.safetensors -o again.safetensors --with-frames")
     before, after = load_file("streets/model.safetensors"), load_file("again.safetensors")
     assert before.keys() == after.keys()
     assert all(np.array_equal(before[name], after[name]) for name in before)
@@ -136,6 +138,14 @@ def test_a_stored_head_gives_the_labels_that_it_gave(kept: Path, name: str, monk
     changed = [np.mean(read_image(path) != read_image(Path("found", path.name))) for path in Path("expected", name).glob("*.png")]
     assert len(changed) == 4
     assert max(changed) < 0.01
+
+
+def test_a_stored_head_with_damaged_frames_is_refused(kept: Path) -> None:
+    file = Path("deferred.head.safetensors")
+    content = read_weights(file)
+    file.write_bytes(pack(content.tensors | {"maps": content.tensors["maps"] + 9}, content.metadata))
+    with pytest.raises(CheckpointError, match="damaged"):
+        head.TrainedHead.load(file, mock.Mock())
 
 
 def test_a_stored_head_that_holds_frames_learns_from_exactly_those(kept: Path, monkeypatch: pytest.MonkeyPatch) -> None:

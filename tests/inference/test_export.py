@@ -64,12 +64,10 @@ def inputs_of(model: Model, size: tuple[int, int], moment: int) -> tuple[np.ndar
 
 @needs_export
 @pytest.mark.parametrize("case", [case if case in QUICK else pytest.param(case, marks=pytest.mark.slow) for case in CASES])
-def test_every_translator_runs_in_every_engine_as_in_torch_at_any_size(case: str, tmp_path: Path, caplog) -> None:
+def test_every_translator_runs_in_every_engine_as_in_torch_at_any_size(case: str, tmp_path: Path) -> None:
     model, condition, size = CASES[case]
     weights = write_model(tmp_path / "model.safetensors", model, condition, size)
-    written = export(weights, tmp_path / "model.onnx")
-    has_references = "num_references" in model.get("generator", {})
-    assert ("contains 3 real training frames" in caplog.text) == has_references
+    written = export(weights, tmp_path / "model.onnx", with_frames=True)
     assert written["difference_to_torch"] < 1e-2  # the largest: what rounding fetches from the pixel beside counts too
     for engine in ENGINES:
         there = Model.load(tmp_path / "model.onnx", backend=engine, precision="fp32")  # type: ignore[arg-type]
@@ -99,7 +97,7 @@ def test_every_translator_runs_in_every_engine_as_in_torch_at_any_size(case: str
 @pytest.mark.parametrize("num_known", [1, 3])
 def test_a_video_that_begins_with_known_frames_goes_on_as_in_torch(case: str, num_known: int, tmp_path: Path) -> None:
     weights = write_model(tmp_path / "model.safetensors", *CASES[case])
-    export(weights, tmp_path / "model.onnx")
+    export(weights, tmp_path / "model.onnx", with_frames=True)
     here = Model.load(weights, precision="fp32", device="cpu")
     there = Model.load(tmp_path / "model.onnx", backend=ENGINES[0], precision="fp32")  # type: ignore[arg-type]
     known = list(np.random.RandomState(0).randint(0, 255, (num_known, 32, 48, 3)).astype(np.uint8))

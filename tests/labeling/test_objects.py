@@ -13,8 +13,7 @@ import pytest
 import vidgen
 from tests.labeling.test_painted_frames import scene, write_scene
 from vidgen.app import cli
-from vidgen.app.commands import answers
-from vidgen.errors import CheckpointError, InputError
+from vidgen.errors import InputError
 from vidgen.labeling import clips, head, tracking
 from vidgen.labeling.objects import TrackedObjects, outlined
 from vidgen.labeling.outlines import Embedding, Outliner
@@ -24,7 +23,7 @@ from vidgen.media import labels
 from vidgen.media.frames import open_sink, open_source
 from vidgen.media.images import write_png
 from vidgen.media.imaging.masks import overlap
-from vidgen.models.weights.files import pack, read_weights
+from vidgen.models.weights.files import read_weights
 from vidgen.models.weights.sam import Proposal
 
 TABLE = with_classes(None, list("abcdefgh"))
@@ -105,22 +104,26 @@ def test_a_limb_that_flow_cannot_follow_is_labeled_in_every_frame(tmp_path):
         assert (frame.classes[right > 0] == 1).mean() > 0.95
 
 
-def test_a_head_is_saved_untrained_and_a_damaged_one_is_refused(tmp_path, monkeypatch):
-    filmed(tmp_path / "clip", [disks(20), disks(22)])
-    write_png(tmp_path / "000.png", disks(20).astype(np.uint8))
+def _tracked_disks(folder, monkeypatch):
+    filmed(folder / "clip", [disks(20), disks(22)])
+    write_png(folder / "000.png", disks(20).astype(np.uint8))
     monkeypatch.setattr(Outliner, "load", lambda: Outliner(ColorSam()))
-    monkeypatch.delattr(head, "train_head")
+    return vidgen.label(folder / "clip", [folder / "000.png"])
+
+
+@pytest.mark.long
+def test_the_head_of_tracked_objects_holds_weights_and_no_frames(tmp_path, monkeypatch):
+    labeling = _tracked_disks(tmp_path, monkeypatch)
+    stored = read_weights(Path(labeling.save(tmp_path / "out.mkv")["head"]))
+    assert stored.tensors.keys() == head.Head(2, labeling.features.channels).state_dict().keys()
+    assert stored.metadata["backbone_sha256"] == labeling.features.sha256
+
+
+def test_objects_are_tracked_without_a_feature_network_and_then_leave_no_head(tmp_path, monkeypatch, caplog):
     monkeypatch.delenv("VIDGEN_FEATURE_NETWORK")  # ResNet-18 is not on this machine, and SAM needs none
-    labeling = vidgen.label(tmp_path / "clip", [tmp_path / "000.png"])
-    report = labeling.save(tmp_path / "out.mkv")
-    assert "out.mkv.head.safetensors holds some frames of the clip" in answers.labels(report)
-    file = Path(report["head"])
-    stored = read_weights(file)
-    assert stored.metadata["format"] == "3"
-    assert stored.tensors["maps"].shape == (2, 1, 64, 200)
-    file.write_bytes(pack(stored.tensors | {"maps": stored.tensors["maps"] + 2}, stored.metadata))
-    with pytest.raises(CheckpointError, match="damaged"):
-        head.TrainedHead.load(file, labeling.features)
+    report = _tracked_disks(tmp_path, monkeypatch).save(tmp_path / "out.mkv")
+    assert (report["frames"], list(tmp_path.glob("*.safetensors"))) == (2, [])
+    assert "no head for `apply` is saved" in caplog.text
 
 
 def test_the_time_of_a_click_counts_from_the_start_of_the_part_and_says_so(tmp_path, caplog):

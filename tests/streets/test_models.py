@@ -204,10 +204,13 @@ def test_a_kept_look_draws_what_like_draws(red_photos, tmp_path, monkeypatch):
     for number, classes in enumerate(maps()[:2]):
         images.write_png(tmp_path / "maps" / f"{number}.png", classes)
     options = ["--label-encoding", "street", "--work-size", "input", "--light", "dusk", "--backend", "torch"]
-    assert cli.main(["train", "red", "--street"]) == 0
+    assert cli.main(["train", "red", "--street"]) == 2, "the file would hold the photos"
+    assert not Path("runs").exists()
+    assert cli.main(["train", "red", "--street", "--with-frames"]) == 0
+    assert cli.main(["models", "slim", "runs/red", "-o", "shared.safetensors"]) == 2
     assert cli.main(["translate", "runs/red", "maps", "-o", "kept", *options]) == 0
     assert cli.main(["translate", "street", "maps", "--like", "red", "-o", "like", *options]) == 0
     assert np.array_equal(*([frame.pixels for frame in open_source(name)] for name in ("kept", "like")))
     assert json.loads(Path("like.json").read_text()).items() >= {"like": "red", "light": "dusk"}.items()
-    assert cli.main(["train", "red", "--street"]) == 1
+    assert cli.main(["train", "red", "--street", "--with-frames"]) == 1
     assert cli.main(["train", "red", "--street", "--devices", "2", "-o", "other"]) == 2

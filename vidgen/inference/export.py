@@ -211,6 +211,7 @@ def export(
         with tempfile.TemporaryDirectory(prefix="vidgen-export-") as scratch:
             draft = Path(scratch) / "draft.onnx"
             program = _to_onnx(step, plan, facts)
+            drop_stack_traces(program)
             program.model.metadata_props[METADATA_KEY] = card.to_json()
             program.save(str(draft))
             difference = _differs(draft, step, _probe_videos(plan, probe))
@@ -479,6 +480,13 @@ def _to_onnx(step: _Step, plan: _Plan, facts: Facts) -> Any:
             raise ConfigError(f"{facts.kind}: cannot be exported to ONNX: {describe_failure(error)}") from error
 
 
+def drop_stack_traces(program: Any) -> None:
+    """Remove the exporter's notes on where each node of an ONNX program came from. They name folders of this machine."""
+    for graph in (program.model.graph, *program.model.functions.values()):
+        for node in graph.all_nodes():
+            node.metadata_props.pop("pkg.torch.onnx.stack_trace", None)
+
+
 def _arguments(plan: _Plan, size: tuple[int, int]) -> tuple[Tensor, ...]:
     inputs = probe_inputs(plan.inputs, size, 0)
     return tuple(_tensor(inputs[port.name] if port.name in inputs else port.zeros(size)) for port in plan.ports)
@@ -602,6 +610,9 @@ def _write_program(step: _Step, plan: _Plan, card: GraphCard, path: Path) -> Exp
             card.hashes,
             card.version,
         )
+        for module in program.graph_module.modules():
+            for node in module.graph.nodes if isinstance(module, torch.fx.GraphModule) else ():
+                node.meta.pop("stack_trace", None)  # it names folders of this machine
         buffer = io.BytesIO()
         torch.export.save(program, buffer, extra_files={f"{METADATA_KEY}.json": card.to_json()})
     durable.write_bytes(path, buffer.getvalue())

@@ -24,7 +24,7 @@ from vidgen.errors import ConfigError, InputError, VidgenError
 from vidgen.inference.backends import choice
 from vidgen.inference.backends.choice import BackendName
 from vidgen.inference.backends.graphs import MAKERS, TITLES, EngineName, engine_version, require_engine
-from vidgen.inference.export import OPSET, describe_failure, require_libraries
+from vidgen.inference.export import OPSET, describe_failure, drop_stack_traces, require_libraries
 from vidgen.inference.graph import FORMAT, METADATA_KEY
 from vidgen.system import durable
 from vidgen.system.cpus import default_threads
@@ -97,6 +97,7 @@ def export_flow(path: Path, *, weights: Path | None = None, num_halvings: int = 
             )
         except Exception as error:  # the exporter wraps any error
             raise ConfigError(f"{KIND}: cannot be exported to ONNX: {describe_failure(error)}") from error
+    drop_stack_traces(program)
     assert program is not None
     with tempfile.TemporaryDirectory(prefix="vidgen-export-") as scratch:
         draft = Path(scratch) / "draft.onnx"

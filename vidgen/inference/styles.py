@@ -18,7 +18,6 @@ import pydantic
 
 from vidgen.errors import CheckpointError, ConfigError, InputError
 from vidgen.models.weights import files
-from vidgen.system import durable
 
 LARGE = 1 / 64
 """Minimum share of the image for an object to count as large; small ones have unreliable features."""
@@ -67,8 +66,10 @@ class Styles:
         """Write a safetensors file, all or nothing."""
         import torch
 
+        from vidgen.models.weights.sharing import write_shared
+
         tensors = {f"class_{label}": torch.from_numpy(np.ascontiguousarray(centers)) for label, centers in self.centers.items()}
-        durable.write_bytes(path, files.pack(tensors, {"kind": KIND, "origin": json.dumps(dict(self.origin))}))
+        write_shared(path, files.Weights(tensors, {"kind": KIND, "origin": json.dumps(dict(self.origin))}))
 
     @staticmethod
     def read(path: Path) -> Styles:

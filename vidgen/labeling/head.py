@@ -22,23 +22,22 @@ from torch.nn import functional as F
 
 from vidgen.errors import CheckpointError
 from vidgen.labeling.colors import by_colors
-from vidgen.media.imaging.conditions import resize_image, resize_labels
 from vidgen.media.imaging.pixels import normalize
 from vidgen.media.labels import LabelTable
 from vidgen.models.networks.feature_maps import FEATURE_MAPS, LITE0, RESNET18, FeatureNetwork, default_network
 from vidgen.models.networks.optimizers import uncompiled
 from vidgen.models.weights import pretrained
 from vidgen.models.weights.devices import current_device, offload, on_device
-from vidgen.models.weights.files import load_into, pack, read_weights
-from vidgen.models.weights.images import packed
-from vidgen.system import durable, progress
+from vidgen.models.weights.files import Weights, load_into, read_weights
+from vidgen.models.weights.sharing import write_shared
+from vidgen.system import progress
 from vidgen.types import Pretrained
 
 log = logging.getLogger(__name__)
 
 FORMAT = 2
 DEFERRED_FORMAT = 3
-"""Holds frames to learn from, in place of weights."""
+"""Only read: holds frames to learn from, in place of weights."""
 WORK_SIDE = 384
 """The shorter side of frames when features are computed; small frames are enlarged at most twice."""
 
@@ -259,7 +258,7 @@ class TrainedHead:
 
     def save(self, path: Path) -> None:
         """Write the head as safetensors, with its classes and label table as metadata."""
-        durable.write_bytes(path, pack(self.network.state_dict(), self.metadata()))
+        write_shared(path, Weights(self.network.state_dict(), self.metadata()), self.network)
 
     def metadata(self) -> dict[str, str]:
         """The metadata of its file."""
@@ -276,7 +275,7 @@ class TrainedHead:
 
     @staticmethod
     def load(path: Path, features: FrameFeatures) -> TrainedHead:
-        """Read a head from its file. One that was saved as a `DeferredHead` learns now.
+        """Read a head from its file. One whose file holds frames learns from them now.
 
         Raises:
             CheckpointError: the file is missing, damaged, or something else.
@@ -332,12 +331,10 @@ def _check_backbone(metadata: Mapping[str, str], features: FrameFeatures, path: 
 
 
 class DeferredHead(TrainedHead):
-    """A head that learns when it is first used. Tracked objects need none, but a later call may apply it to another clip.
-
-    Its file holds the frames that it will learn from.
+    """A head that learns when it is first used or saved. Tracked objects need none, but a later call may apply it to another clip.
 
     Args:
-        lessons: gives those frames. Their classes are places in `classes`.
+        lessons: gives the frames that it will learn from. Their classes are places in `classes`.
     """
 
     def __init__(
@@ -361,20 +358,9 @@ class DeferredHead(TrainedHead):
         )
         return trained.network
 
-    def save(self, path: Path) -> None:
-        """Write its frames, at most at the work size, without training."""
-        lessons = self._lessons()
-        own_size = lessons[0][0].shape[:2]
-        size = min(own_size, work_size(own_size), key=math.prod)
-        frames = np.stack([resize_image(pixels, size).transpose(2, 0, 1) for pixels, _ in lessons])
-        maps = np.stack([resize_labels(classes.astype(np.uint8), size)[None] for _, classes in lessons])
-        # Single planes are packed without loss; a head learns the colors along edges, which JPEG smears.
-        tensors = packed({"planes": torch.from_numpy(frames).flatten(0, 1)[:, None], "maps": torch.from_numpy(maps)})
-        durable.write_bytes(path, pack(tensors, self.metadata()))
-
     def metadata(self) -> dict[str, str]:
         """The metadata of its file."""
-        return super().metadata() | {"format": str(DEFERRED_FORMAT), "seed": str(self._seed)}
+        return super().metadata() | {"backbone_sha256": self._features.sha256}
 
 
 def _stored_lessons(tensors: Mapping[str, Tensor], num_classes: int, path: Path) -> list[Lesson]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import logging
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
@@ -14,8 +15,8 @@ import cv2
 import numpy as np
 
 import vidgen
-from vidgen.errors import InputError
-from vidgen.labeling.head import DeferredHead, TrainedHead
+from vidgen.errors import CheckpointError, InputError
+from vidgen.labeling.head import TrainedHead
 from vidgen.labeling.instances import InstanceTracker
 from vidgen.media import images
 from vidgen.media.frames import FrameSource, open_source, sidecar_path, sink_like
@@ -24,6 +25,8 @@ from vidgen.media.labels import LabelTable
 from vidgen.media.places import finds_path, head_path, table_path
 from vidgen.media.video import FrameKind
 from vidgen.system import durable, progress
+
+log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True)
@@ -155,10 +158,11 @@ def save(
             if tracker is not None and frame.index in starts:
                 tracker.reset()
             write(frame, labeling.values(frame.classes), None if tracker is None else tracker(frame.classes, frame.flow))
-        if has_head:
-            labeling.head.save(head_path(out))
+        is_head_saved = has_head and _save_head(labeling.head, head_path(out))
         if labeling.picture is not None:
             images.write_png(finds_path(out), labeling.picture)
+    if has_head and not is_head_saved:
+        durable.operations.remove(head_path(out))  # that of the maps which were replaced
     seconds = time.monotonic() - began
     details = {
         "vidgen": vidgen.__version__,
@@ -166,8 +170,7 @@ def save(
         "clip_fingerprint": clip_fingerprint(source),
         **labeling.summary(),
         "table": str(table_path(out)),
-        **({"head": str(head_path(out)), "backbone": labeling.head.backbone} if has_head else {}),
-        **({"head_holds_frames": True} if has_head and isinstance(labeling.head, DeferredHead) else {}),
+        **({"head": str(head_path(out)) if is_head_saved else "", "backbone": labeling.head.backbone} if has_head else {}),
         **({} if labeling.picture is None else {"picture": str(finds_path(out))}),
         "seconds": round(seconds, 3),
     }
@@ -178,6 +181,16 @@ def save(
             details["guess"] = str(write_guess(labeling, out, chosen[0], guesses))
     durable.write_json(sidecar_path(out), details)
     return {"output": str(out), **details}
+
+
+def _save_head(head: TrainedHead, path: Path) -> bool:
+    """Tell whether it worked. Tracking needs no feature network, so the maps of tracked objects do not depend on having one."""
+    try:
+        head.save(path)
+    except CheckpointError as error:
+        log.warning("no head for `apply` is saved: %s", error)
+        return False
+    return True
 
 
 def write_guess(labeling: LabeledClip, out: str | Path, index: int, folder: Path) -> Path:

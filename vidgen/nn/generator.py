@@ -28,8 +28,9 @@ from vidgen.models.vid2vid.generators.custom import CustomModel
 from vidgen.models.vid2vid.recurrence import Carry
 from vidgen.models.vid2vid.settings.base import GeneratorSettings
 from vidgen.models.vid2vid.settings.custom import CustomSettings
-from vidgen.models.weights.files import load_into, pack
+from vidgen.models.weights.files import Weights, load_into, pack
 from vidgen.models.weights.model_file import ModelCard, read_card
+from vidgen.models.weights.sharing import write_shared
 from vidgen.nn.layers import WRAPPERS, Layer, class_name, detached_copy, layers_of, without_wrappers
 from vidgen.nn.precision import translate
 from vidgen.nn.shapes import check_classes, check_clips, check_ids, check_same_extent
@@ -175,7 +176,13 @@ class SequentialGenerator(nn.Module):
         return Condition(whole_video=whole_video, **checked)
 
     def save(
-        self, path: str | Path, *, size: tuple[int, int] | None = None, table: LabelTable | None = None, overwrite: bool = False
+        self,
+        path: str | Path,
+        *,
+        size: tuple[int, int] | None = None,
+        table: LabelTable | None = None,
+        overwrite: bool = False,
+        with_frames: bool = False,
     ) -> None:
         """Write a .safetensors file that `vidgen translate`, `vidgen.load` and `from_pretrained` open.
 
@@ -185,17 +192,18 @@ class SequentialGenerator(nn.Module):
         Args:
             size: the (height, width) that it was trained at. A loaded generator keeps its own by default.
             table: the meaning of its classes, such as `ClipDataset.table`. A new generator has plain ids by default.
+            with_frames: also store the real frames that a loaded generator holds. Anyone who has the file can see them.
 
         Raises:
-            ConfigError: the size is missing, the table has another number of classes, or its input images are not RGB.
+            ConfigError: the size is missing, the table has another number of classes, or its input images are not RGB; or it
+                cannot work without real frames, and `with_frames` is not set.
             OutputError: the file exists or cannot be written.
         """
         card = self._card_with(size, table)
-        with without_wrappers(self.translator):
+        with durable.claim([durable.Output(Path(path))], overwrite=overwrite), without_wrappers(self.translator):
             card, state = replace(card, model=self._stored_settings()), self.translator.state_dict()
-        tensors = {name: each.float() if each.is_floating_point() else each for name, each in state.items()}
-        with durable.claim([durable.Output(Path(path))], overwrite=overwrite):
-            durable.write_bytes(Path(path), pack(tensors, card.metadata()))
+            tensors = {name: each.float() if each.is_floating_point() else each for name, each in state.items()}
+            write_shared(Path(path), Weights(tensors, card.metadata()), self.translator, with_frames=with_frames)
 
     def load(self, path: str | Path) -> SequentialGenerator:
         """Fill this generator with the weights, the size and the classes that `save` wrote for one that was built the same way.

@@ -110,21 +110,23 @@ def street_model(model: Model | None, option: str) -> StreetModel:
     return model
 
 
-def save_model(model: StreetModel, path: Path) -> None:
+def save_model(model: StreetModel, path: Path, *, with_frames: bool) -> None:
     """Write a result of `street_like` as a weights file, with its stills.
 
     Raises:
+        ConfigError: its stills show real footage, and `with_frames` is not set.
         OutputError: it cannot be written.
     """
-    from vidgen.models.networks.references import KeptFootage
+    from vidgen.models.networks.references import KeptLibrary
     from vidgen.models.weights import files
-    from vidgen.models.weights.model_file import for_use, read_card
+    from vidgen.models.weights.model_file import read_card
+    from vidgen.models.weights.sharing import write_slim
 
     card, weights, file = read_card(model.path)
-    stills = KeptFootage(0)
+    stills = KeptLibrary()
     stills.fill(model.library.content)
-    slim = for_use(card, files.Weights({**weights.tensors, "library.content": stills.content}, weights.metadata), file)
-    durable.write_bytes(path, files.pack(slim.tensors, slim.metadata))
+    own = files.Weights({**weights.tensors, "library.content": stills.content}, weights.metadata)
+    write_slim(path, card, own, file, with_frames=with_frames)
 
 
 def _cached_library(clips: list[Path], table: LabelTable, name: str) -> Library:

@@ -266,6 +266,7 @@ def _meaning(text: str) -> Any:
 
 
 Overwrite = Annotated[bool, Option(also="-y", several="all", decides=False), _meaning("Overwrite existing output.")]
+WithFrames = Annotated[bool, _meaning("Store real frames of the training in the file. Anyone who has it can see them.")]
 Seed = Annotated[int, pydantic.Field(ge=0), pydantic.AfterValidator(lambda seed: seed % 2**64), _meaning("Random seed.")]
 """Larger ones wrap around, since torch takes 64 bits."""
 Sets = Annotated[tuple[str, ...], Option("KEY=VALUE"), _meaning("Override values of the configuration; repeatable.")]

@@ -118,6 +118,7 @@ UNSEEN = {
     "translate runs/street": {"work_size": "both are equal", "no_footage": "it has none", "seed": "it draws no noise"},
     "translate street": {"look_ahead": "the drive is shorter"},
     "evaluate": {"table": "JSON has all scores", "compare_fps": "the clip is too short for a steadiness"},
+    "export": {"with_frames": "the model has none"},
     "edit-labels": {"seed": "the model has no styles"},
     "label drive.mp4 --preview": {"end": "it shows the first frame"},
     "compare street.mp4 other.mp4 -o out.html": {"height": "the clips are lower than any player"},

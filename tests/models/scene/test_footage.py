@@ -165,7 +165,7 @@ def test_footage_survives_resuming_and_slimming_and_can_be_left_out(tmp_path):
     config, slim = tiny.write_config(tmp_path, tiny.write_data(tmp_path / "data", 1)), tmp_path / "slim.safetensors"
     for steps in (1, 2):
         vidgen.train(config, tmp_path / "run", sets=["model.generator.num_footage_frames=10"], steps=steps)
-    assert cli.main(["-q", "models", "slim", str(tmp_path / "run"), "-o", str(slim)]) == 0
+    assert cli.main(["-q", "models", "slim", str(tmp_path / "run"), "-o", str(slim), "--with-frames"]) == 0
     errors = []
     for extra in ([], ["--no-footage"]):
         assert (

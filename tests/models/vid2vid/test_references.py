@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 import torch
+from safetensors.torch import load_file
 from torch import Tensor
 
 import vidgen
@@ -11,8 +12,9 @@ from tests import tiny
 from vidgen.models.translators import vid2vid
 from vidgen.models.translators.vid2vid import Vid2Vid
 from vidgen.models.vid2vid.blocks.references import ReferenceFrames
-from vidgen.models.weights.files import Weights, load_into, pack, read_weights
-from vidgen.models.weights.model_file import ModelCard, for_use
+from vidgen.models.weights.files import Weights, load_into, read_weights
+from vidgen.models.weights.model_file import ModelCard
+from vidgen.models.weights.sharing import write_slim
 from vidgen.training.train import train
 from vidgen.types import Batch, Condition
 
@@ -96,14 +98,15 @@ def test_a_slim_model_file_stores_them_as_images(tmp_path: Path) -> None:
     rows, columns = torch.meshgrid(torch.arange(32), torch.arange(64), indexing="ij")
     model.references.pictures[:] = torch.stack([rows * 7, columns * 3, rows + columns]).byte()
     card = ModelCard(model.config, {}, None, (32, 64))
-    slim = for_use(card, Weights(model.state_dict(), card.metadata()), tmp_path)
-    assert {name for name in slim.tensors if name.startswith("references")} == {
+    write_slim(
+        file := tmp_path / "slim.safetensors", card, Weights(model.state_dict(), card.metadata()), tmp_path, with_frames=True
+    )
+    assert {name for name in load_file(file) if name.startswith("references")} == {
         "references.pictures:jpeg",
         "references.labels:png",
         "references.extras",
     }
-    (tmp_path / "slim.safetensors").write_bytes(pack(slim.tensors, slim.metadata))
-    read = read_weights(tmp_path / "slim.safetensors").tensors
+    read = read_weights(file).tensors
     assert torch.equal(read["references.labels"], model.references.labels)
     assert (read["references.pictures"].int() - model.references.pictures.int()).abs().float().mean() < 3
 

@@ -29,7 +29,7 @@ _GROUPS: Mapping[str, Mapping[str, str]] = {
     "deflicker": {USUAL_HEADING: "out strength quality start end open overwrite"},
     "sample": {USUAL_HEADING: "out num_samples size aspect method time_limit seed overwrite"},
     "train": {
-        USUAL_HEADING: "out time_limit steps resume street init set dry_run device overwrite",
+        USUAL_HEADING: "out time_limit steps resume street with_frames init set dry_run device overwrite",
         "Several processes and machines": "devices hosts rendezvous restarts requeue",
     },
     "condition": {USUAL_HEADING: "to out points people line_width crop start end overwrite"},

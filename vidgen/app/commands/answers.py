@@ -37,8 +37,6 @@ def labels(result: Mapping[str, Any]) -> str | None:
     ]
     if "picture" in result:
         lines.append(f"found {len(result['found'])}, shown in {printable(result['picture'])}")
-    if result.get("head_holds_frames"):
-        lines.append(f"{printable(result['head'])} holds some frames of the clip, for `apply`; share it only if you may share them")
     lines += lost_lines(result)
     if "guess" in result:
         lines.append(f"to improve it, correct {printable(result['guess'])} and add it")

@@ -3,17 +3,15 @@
 from __future__ import annotations
 
 import itertools
-import logging
+from dataclasses import replace
 from pathlib import Path
 from typing import Annotated, Any, ClassVar, Literal
 
 from vidgen.app.commands.frame_sizes import FrameSize, rows_and_columns
 from vidgen.app.commands.functions import call
 from vidgen.errors import ConfigError
-from vidgen.system import durable
-from vidgen.system.tasks import Argument, Checkpoint, Conditioning, Option, Overwrite, Source, Unused
-
-log = logging.getLogger(__name__)
+from vidgen.system import config, durable
+from vidgen.system.tasks import Argument, Checkpoint, Conditioning, Option, Overwrite, Source, Unused, WithFrames
 
 Form = Literal["onnx", "openvino", "pt2"]
 SUFFIXES: dict[Form, str] = {"onnx": ".onnx", "openvino": ".xml", "pt2": ".pt2"}
@@ -46,6 +44,7 @@ class Export(Conditioning):
     size: Annotated[FrameSize | None, Option("WxH")] = None
     """For street-hd, whose graph has one frame size: that size.  [default: 1024x512]"""
     checkpoint: Checkpoint = "auto"
+    with_frames: WithFrames = False
     overwrite: Overwrite = False
     sparse_defaults: bool = False
     """Let OpenVINO feed the optional inputs of an .onnx file. The file then fails onnx's full check, and cannot be quantized."""
@@ -85,12 +84,14 @@ class Export(Conditioning):
         from vidgen.inference.loading import GRAPH_SUFFIX
         from vidgen.inference.model import Model
         from vidgen.inference.streaming import conditions_of
-        from vidgen.models.vid2vid.blocks.references import ReferenceFrames
+        from vidgen.models.weights import sharing
 
         if self.model.suffix.lower() == GRAPH_SUFFIX:
             hint = "export the run or weights file that it was made from"
             raise ConfigError(f"{self.model}: is already an exported model", hint=hint)
         loaded = Model.load(self.model, device="cpu", precision="fp32", weights=self.checkpoint)
+        sharing.prepare_for_export(loaded.translator, self.out, with_frames=self.with_frames)
+        loaded.facts = replace(loaded.facts, keeps_frames=loaded.translator.keeps_frames)
         loaded.facts = with_graph_size(loaded.facts, None if self.size is None else rows_and_columns(self.size))
         arrays = []
         if self.check_on is not None:
@@ -98,20 +99,19 @@ class Export(Conditioning):
             session = loaded.session(opened.main.size, table=loaded.label_reader(None, opened.main))
             count = NUM_INT8_FRAMES if self.precision == "int8" else NUM_REAL_FRAMES
             arrays = [condition for _, condition in itertools.islice(conditions_of(session, opened), count)]
+        condition = sharing.condition_without_paths(loaded.card.condition)
+        facts = replace(loaded.facts, condition=config.from_data(condition, type(loaded.facts.condition), str(self.model)))
         hashes = {"weights": loaded.sha256, **loaded.card.pretrained}
         options: dict[str, Any] = {"form": self.form, "hashes": hashes, "real": arrays, "precision": self.precision}
         exported = export(
             loaded.translator,
-            loaded.facts,
+            facts,
             loaded.card.inputs,
             self.out,
             with_defaults=True,
             sparse_defaults=self.sparse_defaults,
             **options,
         )
-        num_references = sum(len(part.pictures) for part in loaded.translator.modules() if isinstance(part, ReferenceFrames))
-        if num_references:
-            log.warning("%s contains %d real training frames, which anyone who has the file can extract", self.out, num_references)
         card, files = exported.card, exported.files.values()
         return {
             "files": [str(file) for file in files],

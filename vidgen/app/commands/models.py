@@ -13,7 +13,7 @@ from vidgen.app.commands.functions import call
 from vidgen.errors import ConfigError
 from vidgen.inference.description import info
 from vidgen.system import durable
-from vidgen.system.tasks import Argument, Option, Overwrite, Task, Unused
+from vidgen.system.tasks import Argument, Option, Overwrite, Task, Unused, WithFrames
 
 if TYPE_CHECKING:
     import numpy as np
@@ -61,6 +61,7 @@ class SlimModel(Weights):
     examples = "vidgen models slim runs/street -o street.safetensors"
 
     model: Annotated[Path, Argument("MODEL")]
+    with_frames: WithFrames = False
 
     def places(self) -> list[durable.Output]:
         """The file."""
@@ -68,11 +69,10 @@ class SlimModel(Weights):
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Write the weights; for a run, the averaged ones if available."""
-        from vidgen.models.weights.files import pack
-        from vidgen.models.weights.model_file import for_use, read_card
+        from vidgen.models.weights.model_file import read_card
+        from vidgen.models.weights.sharing import write_slim
 
-        content = for_use(*read_card(self.model))
-        durable.write_bytes(self.out, pack(content.tensors, content.metadata))
+        write_slim(self.out, *read_card(self.model), with_frames=self.with_frames)
         return info(self.out)
 
 
@@ -123,7 +123,7 @@ class ImportModel(Weights):
         """Convert the files; see `vidgen.models.weights.published`."""
         from vidgen.inference.styles import Styles
         from vidgen.models.weights import published, singan
-        from vidgen.models.weights.files import pack
+        from vidgen.models.weights.sharing import write_shared
 
         if len(self.clusters) > 1:
             raise ConfigError(
@@ -139,7 +139,7 @@ class ImportModel(Weights):
             made = published.import_weights(self.from_, others, labels=self.label_table, size=size, foreground=self.foreground)
         for styles in found:
             styles.write(self._styles)
-        durable.write_bytes(self.out, pack(made.tensors, made.metadata))
+        write_shared(self.out, made, with_frames=True)  # a conversion keeps what the published files hold
         return info(self.out)
 
 
@@ -160,9 +160,9 @@ def import_weights(files: Sequence[str], system: str, output: Path, **options: A
     return call(ImportModel, files=files, system=system, output=output, **options)
 
 
-def slim(model: Path, output: Path, *, overwrite: bool = False) -> dict[str, Any]:
+def slim(model: Path, output: Path, *, overwrite: bool = False, with_frames: bool = False) -> dict[str, Any]:
     """See `SlimModel`."""
-    return call(SlimModel, model=model, out=output, overwrite=overwrite)
+    return call(SlimModel, model=model, out=output, overwrite=overwrite, with_frames=with_frames)
 
 
 def _centers(file: str) -> dict[int, np.ndarray]:

@@ -12,14 +12,14 @@ from vidgen.errors import ConfigError, OutputError, printable
 from vidgen.system import durable
 from vidgen.system.config import find as find_configuration
 from vidgen.system.platforms import quoted
-from vidgen.system.tasks import Argument, Compute, Count, Duration, Option, Overwrite, Sets, Unused
+from vidgen.system.tasks import Argument, Compute, Count, Duration, Option, Overwrite, Sets, Unused, WithFrames
 
 if TYPE_CHECKING:
     from vidgen.training.train import train
 
 __all__ = ["Train", "train"]
 
-_ALSO_FOR_STREETS = {"config", "out", "street", "overwrite", "device", "precision", "threads"}
+_ALSO_FOR_STREETS = {"config", "out", "street", "with_frames", "overwrite", "device", "precision", "threads"}
 
 
 class Train(Compute):
@@ -45,8 +45,9 @@ class Train(Compute):
     texture: bool = False
     """For paired video: also draw texture that the input lacks, such as brush strokes. It trains more slowly."""
     street: bool = False
-    """Keep the look of a drive, or of a folder of photos, as a street model. It needs no label maps, and takes a minute. With
-    --time-limit or --steps, its generator is also fine-tuned on that footage."""
+    """Keep the look of a drive, or of a folder of photos, as a street model. It needs no label maps, and takes a minute. The
+    file holds stills, so it needs --with-frames. With --time-limit or --steps, a run fine-tunes its generator on that footage."""
+    with_frames: WithFrames = False
     set: Sets = ()
     resume: bool = False
     """Continue from the latest checkpoint in the run folder."""
@@ -76,6 +77,8 @@ class Train(Compute):
         """What belongs to several processes, or to paired video."""
         if self.street:
             yield "with `street`", ("target", "upscale", "texture")
+        if not self._only_keeps_look:
+            yield "on a run folder, which always keeps its frames", ("with_frames",)
         if self.hosts == 1:
             yield "without `hosts`", ("rendezvous",)
         if self.hosts == self.devices == 1:
@@ -96,6 +99,12 @@ class Train(Compute):
         if for_training and self._only_keeps_look:
             raise ConfigError(
                 f"`{for_training[0]}`: has no effect, since `street` alone trains no network", hint="add `time_limit` 10m"
+            )
+        if self._only_keeps_look and not self.with_frames:
+            raise ConfigError(
+                f"`street`: the model holds stills of {printable(self.config)}, and anyone who has the file could see that footage",
+                hint="add `with_frames` to agree, or use the look without a file: "
+                f"vidgen translate street LABELS --like {quoted(self.config)}",
             )
         return None
 
@@ -130,7 +139,7 @@ class Train(Compute):
         if self._only_keeps_look:
             return self._keep_look()
         former = {new: old for old, new in self.former.items()}
-        options = {former.get(name, name): value for name, value in self if name not in ("street", "config", "out")}
+        options = {former.get(name, name): value for name, value in self if name not in ("street", "with_frames", "config", "out")}
         if self.street and self.config is not None:
             from vidgen.app.commands.train_street import fine_tune
 
@@ -150,7 +159,7 @@ class Train(Compute):
         if (file.parent / "checkpoints").exists() and file.name == LOOK:
             raise OutputError(f"{file.parent}: holds a training run", hint="choose another `out`")
         model = looks.street_like(self.config, model=load_model(shipped()[STREET], self))
-        looks.save_model(model, file)
+        looks.save_model(model, file, with_frames=self.with_frames)
         return {"model": str(file.parent if file.name == LOOK else file), "stills": len(model.library.file.photos)}
 
     def to_text(self, result: Mapping[str, Any]) -> str | None:

@@ -68,4 +68,4 @@ def _prepare(footage: Path, sources: list[FrameSource], shots: Path) -> None:
             shot_frames=_SHOT_FRAMES,
             max_own_rows=recipes.STREET_OWN_ROWS,
         )
-        looks.save_model(look, unfinished / LOOK)
+        looks.save_model(look, unfinished / LOOK, with_frames=True)  # a run folder keeps its footage

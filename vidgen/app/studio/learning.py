@@ -21,8 +21,8 @@ from vidgen.editing.stylization.keyframes import MAX_KEYS
 from vidgen.errors import InputError, VidgenError
 from vidgen.media.folders import frames_in
 from vidgen.media.frames import open_source
-from vidgen.models.weights.files import pack
-from vidgen.models.weights.model_file import for_use, read_card
+from vidgen.models.weights.model_file import read_card
+from vidgen.models.weights.sharing import write_slim
 from vidgen.system import durable
 
 _SMOOTHING_OF_STROKES = 0.5
@@ -160,10 +160,11 @@ def _learn_from_pair(studio: Studio, project: Project, job: Job, change: Change,
         job.call([*command, "-o", scratch / "run"])
         comparison = dict(job.result["comparison"])
         picture = Path(comparison.pop("picture")).read_bytes()
-        weights = for_use(*read_card(scratch / "run"))
+        write_slim(scratch / "model.safetensors", *read_card(scratch / "run"))
+        content = (scratch / "model.safetensors").read_bytes()
     learned = Learned(number=_next_number(project), comparison=comparison)
     durable.write_bytes(_model_path(project, learned).with_suffix(".png"), picture)
-    _keep_model(project, change, learned, pack(weights.tensors, weights.metadata))
+    _keep_model(project, change, learned, content)
     job.draft = None
     _apply(studio, project, job, learned, change.source or "")
 

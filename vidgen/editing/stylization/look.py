@@ -17,7 +17,6 @@ from vidgen.media.color import to_uint8
 from vidgen.media.frames import FrameSource
 from vidgen.media.images import write_png
 from vidgen.media.imaging.conditions import resize_image
-from vidgen.system import durable
 
 if TYPE_CHECKING:
     from vidgen.training.recipes import Recipe
@@ -62,8 +61,8 @@ def averaged_over_shifts(draw: Draw) -> Draw:
 
 def trained_in(folder: Path, configuration: str | Recipe, sets: Sequence[str], *, crop: int, seed: int, **options: Any) -> Path:
     """Train on the pairs in a temporary folder, and return the model file, which lies there too; `options` are those of `train`."""
-    from vidgen.models.weights.files import pack
-    from vidgen.models.weights.model_file import for_use, read_card
+    from vidgen.models.weights.model_file import read_card
+    from vidgen.models.weights.sharing import write_slim
     from vidgen.training.train import train
 
     of_data = [f"data.root={json.dumps(str(folder))}", f"data.crop_width={crop}", f"data.crop_height={crop}"]
@@ -72,6 +71,5 @@ def trained_in(folder: Path, configuration: str | Recipe, sets: Sequence[str], *
         train(configuration, run, sets=[*of_data, f"train.seed={seed % 2**63}", "train.sample_every_steps=0", *sets], **options)
     except (KeyboardInterrupt, Terminated) as error:  # their hint to resume names the temporary run
         raise type(error)("nothing was written") from None
-    slim = for_use(*read_card(run))
-    durable.write_bytes(model, pack(slim.tensors, slim.metadata))
+    write_slim(model, *read_card(run))
     return model

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import safetensors
 import torch
 from torch import Tensor, nn
 
@@ -40,3 +41,21 @@ class KeptFootage(Filled):
         """Keep the content, if there is any."""
         if content:
             self.content = torch.frombuffer(bytearray(content), dtype=torch.uint8).to(self.content.device)
+
+
+class KeptLibrary(KeptFootage):
+    """The photos and objects that a model of streets draws its canvases from. It cannot work without them."""
+
+    def __init__(self) -> None:
+        super().__init__(0)
+
+    @property
+    def is_filmed(self) -> bool:
+        """Whether it shows real footage. A library marks itself as rendered; earlier ones did so by their material maps."""
+        if not self.content.numel():
+            return False
+        try:
+            arrays = dict(safetensors.deserialize(self.content.cpu().numpy().tobytes()))
+        except safetensors.SafetensorError:  # what cannot be read may show anything
+            return True
+        return not arrays.keys() & {"rendered", "material 0"}

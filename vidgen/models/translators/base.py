@@ -116,6 +116,11 @@ class Translator(nn.Module, ABC, Generic[CarryT]):
         return False
 
     @property
+    def needed_footage(self) -> str | None:
+        """The training footage that can be seen in its weights and that it cannot work without, in words; None if there is none."""
+        return None
+
+    @property
     def size_divisor(self) -> int:
         """The factor by which its frames are smaller than those of its data set, because a finer scale has yet to be trained."""
         return 1

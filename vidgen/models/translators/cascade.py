@@ -39,6 +39,10 @@ class Cascade(Translator[CarryT]):
         super().__init__()
         self.register_buffer("num_begun_scales", torch.tensor(0))
 
+    @property
+    def needed_footage(self) -> str:
+        return "the image or clip that it has learned"
+
     def begin(self, stage: Stage) -> None:
         """Start scales up to the number of the stage; no effect if they have already been started."""
         if self.num_begun_scales.is_meta:

@@ -19,7 +19,7 @@ from vidgen.models.networks.compact import ADAM_BETAS
 from vidgen.models.networks.encoding import fold_time
 from vidgen.models.networks.layers import frame_by_frame
 from vidgen.models.networks.light import LightUNet
-from vidgen.models.networks.references import KeptFootage
+from vidgen.models.networks.references import KeptLibrary
 from vidgen.models.translators.base import Carry, Networks, Translator
 from vidgen.models.translators.settings import feature_adversary, feature_phases
 from vidgen.models.translators.settings.sims import Config, inputs, pretrained
@@ -53,7 +53,7 @@ class Sims(Translator[Carry]):
         super().__init__()
         self.config = config
         self.generator = _Generator(config)
-        self.library = KeptFootage(0)
+        self.library = KeptLibrary()
         self.features = feature_adversary(config.features, config.num_labels, config.num_labels)
 
     def translate(self, condition: Condition, carry: Carry | None = None) -> tuple[Output, None]:

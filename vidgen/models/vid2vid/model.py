@@ -44,6 +44,10 @@ class Vid2Vid(Recurrence):
         self.features: FeatureAdversary | None = None
         self.warp_error_discriminator: WarpErrorDiscriminator | None = None
 
+    @property
+    def needed_footage(self) -> str | None:
+        return self.config.needed_footage()
+
     def explain(self, condition: Condition, output: Output) -> dict[str, Tensor]:
         return explain_frame(output)
 

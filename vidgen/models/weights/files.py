@@ -71,10 +71,10 @@ def read_json(path: Path, kind: type[S]) -> S:
 
 
 def has_tensor(path: Path, name: str) -> bool:
-    """Whether a weights file has a tensor, by its header alone. A damaged header has none; `read_weights` names the damage."""
-    with suppress(OSError, ValueError, TypeError, RecursionError), path.open("rb") as file:
+    """Whether a weights file has a tensor with content, by its header alone. `read_weights` names any damage to that."""
+    with suppress(OSError, KeyError, ValueError, TypeError, RecursionError), path.open("rb") as file:
         length = int.from_bytes(file.read(8), "little")
-        return length < path.stat().st_size and name in json.loads(file.read(length))
+        return length < path.stat().st_size and 0 not in json.loads(file.read(length))[name]["shape"]
     return False
 
 

@@ -26,7 +26,6 @@ from vidgen.models.translators.settings import ModelConfig
 from vidgen.models.weights import lite0, pretrained
 from vidgen.models.weights.checkpoints import find_weights
 from vidgen.models.weights.files import Weights, load_into
-from vidgen.models.weights.images import packed
 from vidgen.system import config
 from vidgen.types import Input, Pretrained
 
@@ -242,7 +241,7 @@ def for_use(card: ModelCard, weights: Weights, where: Path) -> Weights:
     translator = slim.build_for(weights, where)
     names = translator.state_dict().keys()
     tensors = {name: translator.compact(name, value) for name, value in weights.tensors.items() if name in names}
-    return Weights(packed(tensors), slim.metadata())
+    return Weights(tensors, slim.metadata())
 
 
 _LARGEST_MISFIT = 0.5

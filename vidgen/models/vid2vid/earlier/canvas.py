@@ -22,7 +22,7 @@ from torch.nn import functional as F
 from flow.warp import in_frame
 from vidgen.models.networks.compact import ADAM_BETAS
 from vidgen.models.networks.light import SLOPE, LightUNet, changed_image, convolution, subpixel_head
-from vidgen.models.networks.references import KeptFootage
+from vidgen.models.networks.references import KeptLibrary
 from vidgen.models.networks.warps import warp_bicubic, warp_bilinear
 from vidgen.models.vid2vid.blocks.flow_head import DIFFERENCE_GAIN, FLOW_STRIDE, FlowHead
 from vidgen.models.vid2vid.blocks.guidance import same_class
@@ -122,7 +122,7 @@ class CanvasModel(WindowModel):
         )
         self.generator.append(network)
         self.size_multiple = network.size_multiple
-        self.library = KeptFootage(0)
+        self.library = KeptLibrary()
         self.add_feature_discriminator()
         self.add_warp_error_discriminator()
 

@@ -32,7 +32,7 @@ from vidgen.models.networks.fast_convolution import convolved
 from vidgen.models.networks.layers import beside
 from vidgen.models.networks.light import SLOPE, convolution
 from vidgen.models.networks.planes import blend, clamp_to_neighbors, enlarge, halve
-from vidgen.models.networks.references import KeptFootage
+from vidgen.models.networks.references import KeptLibrary
 from vidgen.models.networks.warps import warp_bicubic, warp_bilinear, warp_nearest
 from vidgen.models.translators.base import Networks
 from vidgen.models.vid2vid.blocks.flow_head import FlowHead
@@ -310,7 +310,7 @@ class EnhancerModel(Vid2Vid):
         )
         self.generator.append(network)
         self.size_multiple = network.size_multiple
-        self.library = KeptFootage(0)
+        self.library = KeptLibrary()
         self.class_discriminator = ClassDiscriminator(config.num_labels, config.features.network) if config.features else None
         self.add_warp_error_discriminator()
 

@@ -73,6 +73,10 @@ class GeneratorSettings(Settings):
         """Return how many times as wide and high its frames are as its inputs."""
         return 1
 
+    def needed_footage(self) -> str | None:
+        """Say which training footage can be seen in the generator's weights, if any."""
+        return None
+
     def for_use(self) -> Self:
         """Return these settings without the generator's own discriminators and pretrained networks."""
         return self
@@ -243,6 +247,10 @@ class BaseConfig(ConditionalConfig):
 
     def result_scale(self) -> int:
         return self.generator.result_scale()
+
+    def needed_footage(self) -> str | None:
+        """See `GeneratorSettings.needed_footage`."""
+        return self.generator.needed_footage()
 
     def for_use(self) -> Self:
         discriminators = self.discriminators.model_copy(update={"patch": False, "num_temporal_scales": 0, "region": None})

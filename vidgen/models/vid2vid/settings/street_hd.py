@@ -66,6 +66,9 @@ class StreetHdSettings(GeneratorSettings):
         if self.classes and len(self.classes) != config.num_labels:
             raise ValueError(f"generator.classes has {len(self.classes)} entries for {config.num_labels} labels")
 
+    def needed_footage(self) -> str | None:
+        return "the pieces of its training frames that its textures show" if self.tunes_textures else None
+
     def recipes(self) -> Mapping[Material, str]:
         return {"rendered_drives": "vid2vid/street_hd", "filmed_drives": "vid2vid/street_hd_tuning"}
 

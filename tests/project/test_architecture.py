@@ -22,7 +22,6 @@ KINDLESS = ("recurrence", "model", "stages", "losses")
 ONLY_IN = {
     **{name: {"vidgen.media"} for name in ("av", "PIL", "OpenImageIO")},
     "click": {"vidgen.app.cli"},
-    "rich": {"vidgen.app.cli"},
     "yaml": {"vidgen.system.config", "vidgen.media.photo_sets.formats"},  # the last reads the files of other programs
     **{
         name: set() for name in ("openvino", "pickle", "dill", "marshal", "shelve", "joblib", "torchvision.io", "decord", "imageio")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import logging
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
@@ -14,9 +15,10 @@ import numpy as np
 
 import vidgen
 from vidgen.editing.instance_ids import ShortIds, holds_instances
+from vidgen.editing.obscured_source import ObscuredSource
 from vidgen.editing.overlaps import Overlaps
 from vidgen.errors import ConfigError, InputError
-from vidgen.labeling.words import class_named, single_names
+from vidgen.labeling.words import class_named, names_identifier, single_names
 from vidgen.media import labels as tables
 from vidgen.media import paths
 from vidgen.media.anonymity import anonymized
@@ -76,7 +78,8 @@ class Editor(Renderer):
     """A renderer of files, and an `Editable`. Get one from `open_editor`."""
 
     def __init__(self, scene: Scene, generator: Generator | None, sources: Sources, table: LabelTable) -> None:
-        super().__init__(scene, generator)
+        identifiers = Selection(tuple(label for label, name in enumerate(table.names) if names_identifier(name)))
+        super().__init__(scene, generator, parts=identifiers)
         self.sources, self.table = sources, table
 
     @property
@@ -97,8 +100,8 @@ class Editor(Renderer):
         return {name: f"{100 * (labels == index).mean():.1f} %" for index, name in enumerate(self.table.names)}
 
     def frames_without(self, selection: Selection) -> list[int]:
-        """The frames that do not show an object."""
-        return [index for index in range(self.scene.num_frames) if not selection.mask(self.scene.maps(index)).any()]
+        """The frames in which nothing is hidden if an object is obscured."""
+        return [index for index in range(self.scene.num_frames) if not self.hidden_mask(index, selection).any()]
 
     def write(
         self,
@@ -138,6 +141,8 @@ class Editor(Renderer):
         clip, timing, count = self.sources.clip, self.sources.timing, self.scene.num_frames
         if clip is not None and edit.obscured:
             clip = timing = anonymized(clip)
+            if not clip.color.is_plain or clip.color.has_alpha:  # the result takes what 8-bit sRGB lacks from its source
+                clip = ObscuredSource(clip, functools.partial(self.obscure, edit=edit))
         with durable.claim(places, inputs=[*self.sources.files, *inputs], overwrite=overwrite) as claim, durable.together():
             for out, render in videos:
                 first = render(0, edit)  # it waits for the background, which must not count toward the time left

@@ -159,9 +159,9 @@ def test_blocks_are_flat_and_follow_a_moved_object():
 
 
 def test_frames_that_stay_uncovered_are_named(caplog):
-    write("gaps.mkv", LABELS * np.array([1, 0, 0, 1, 0, 1], np.uint8)[:, None, None], kind="labels")
+    write("gaps.mkv", LABELS * np.array([1, 1, 0, 0, 0, 0], np.uint8)[:, None, None], kind="labels")
     vidgen.edit("clip.mkv", "out/", labels="gaps.mkv", blur="1")
-    assert "nothing is blurred or pixelated in frames 1-2, 4, where" in caplog.text
+    assert "nothing is blurred or pixelated in frames 2-5, where" in caplog.text
 
 
 def test_a_background_becomes_a_color_or_a_repeated_clip():

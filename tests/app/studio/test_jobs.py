@@ -295,6 +295,17 @@ def test_the_command_of_a_cutout_makes_it(client: Client, folder: Path) -> None:
 
 
 @pytest.mark.long
+def test_a_cutout_hides_what_the_edits_hide(client: Client, folder: Path) -> None:
+    project = tracked(client, folder)
+    layer = {"layer": "cutout", "objects": [{"classes": [1]}]}
+    sharp = finish(client, project.name, "layer", layer)["reels"][-1]
+    project.edits.write_text('{"objects": [{"classes": [1], "effect": "blur"}]}')
+    hidden = finish(client, project.name, "layer", layer)["reels"][-1]
+    assert not np.array_equal(*(frames_of(Path(reel["download"]))[0][labels(0) == 1] for reel in (sharp, hidden)))
+    assert not list(project.glob("*-edited*"))
+
+
+@pytest.mark.long
 def test_the_command_of_a_street_makes_it(client: Client, folder: Path) -> None:
     for name in ("street.mkv", "street.instances.mkv"):
         write_maps(Path(name), [frame.pixels[::4, ::4].copy() for frame in open_source(EXAMPLES / name, kind="labels").read(0, 4)])

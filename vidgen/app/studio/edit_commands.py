@@ -32,12 +32,20 @@ def edit_command(project: Project, edits: Edits, num_frames: int) -> list[Word] 
     return [*_inputs(project), *options, *_matte_options(edits.matte), "-o"] if options else None
 
 
-def layer_command(project: Project, layer: str, objects: Sequence[MovedObject], matte: Matte) -> list[Word]:
-    """The command that writes the cutout, the matte or the plate of some objects; without any, of all subjects."""
+def layer_command(project: Project, layer: str, objects: Sequence[MovedObject], edits: Edits) -> list[Word]:
+    """The command that writes the cutout, the matte or the plate of some objects; without any, of all subjects.
+
+    What the edits obscure is hidden in it.
+    """
     names = table_of(project.labels).names
-    parts = [part for item in objects for part in (*(names[label] for label in item.classes), *item.instances)]
-    selections = [word for part in parts for word in option("select", part)]
-    return [*_inputs(project), *selections, *_matte_options(matte), f"--{layer}"]
+    wanted = [*(("select", item) for item in objects), *((item.effect, item) for item in edits.objects if item.effect)]
+    words = [
+        word
+        for name, item in wanted
+        for part in (*(names[label] for label in item.classes), *item.instances)
+        for word in option(name, part)
+    ]
+    return [*_inputs(project), *words, *_matte_options(edits.matte), f"--{layer}"]
 
 
 def _inputs(project: Project) -> list[Word]:

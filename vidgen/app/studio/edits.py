@@ -116,15 +116,9 @@ class Edits(Document):
         return project.file(self.background)
 
     def for_frames(self, project: Project, editor: Editor) -> Edit:
-        """The edit that `vidgen edit` would render: with effects, and with the objects in its order."""
+        """The edit that `vidgen edit` would render: with its background, and with the objects in its order."""
         placed = sorted((item for item in self.objects if item.option_rank is not None), key=lambda item: item.option_rank or 0)
-        obscured = [
-            Obscuring(Selection.union([item.to_edit()]), style)
-            for style in get_args(ObscuringStyle)
-            for item in self.objects
-            if item.effect == style
-        ]
-        edit = replace(self.to_edit(project), objects=[item.to_edit() for item in placed], obscured=obscured)
+        edit = replace(self.to_edit(project), objects=[item.to_edit() for item in placed])
         if (background := self.backdrop(project)) is None:
             return edit
         if not (subjects := editor.scene.layout.subjects):
@@ -137,7 +131,13 @@ class Edits(Document):
         if any(item.instances for item in self.objects) and not project.instances.is_file():
             raise InputError("the tracking data for this clip's objects are missing; track them again")
         repaint = partial(read_layer, project, None) if layers and project.manifests and project.painted("layers") else None
-        return Edit([item.to_edit() for item in self.objects], repaint=repaint, **self.matte.model_dump())
+        obscured = [
+            Obscuring(Selection.union([item.to_edit()]), style)
+            for style in get_args(ObscuringStyle)
+            for item in self.objects
+            if item.effect == style
+        ]
+        return Edit([item.to_edit() for item in self.objects], repaint=repaint, obscured=obscured, **self.matte.model_dump())
 
 
 class Arrows(Document):

@@ -119,7 +119,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         project = studio.projects.get(name)
         if not project.labels.is_file():
             raise InputError("select an object and track it first")
-        command = layer_command(project, body.layer, body.objects, Edits.read(project.edits).matte)
+        command = layer_command(project, body.layer, body.objects, Edits.read(project.edits))
 
         def work(job: Job) -> None:
             run_command(project, job, body.layer, command, ".mov" if body.layer == "cutout" else ".mp4", basis=project.tracks())

@@ -119,7 +119,7 @@ class ClassChange:
 
 @dataclass(frozen=True)
 class Obscuring:
-    """An object that is made unrecognizable, wherever an edit has moved it.
+    """An object that is made unrecognizable in the filmed frames, before anything else reads them.
 
     Attributes:
         block_pixels: the size of the details that are lost; by default it follows from the size of the object.
@@ -154,7 +154,8 @@ class Edit:
         new_classes: happen all at once, so two classes can be swapped; where they overlap, the last counts.
         grow, feather: by how much the masks of the objects are widened, and softened.
         shadows: whether shadows go with their objects, and their traces vanish; see `vidgen.models.scene.traces`.
-        obscured, backdrop: are applied to the result of all that.
+        obscured: is hidden before all that.
+        backdrop: is applied to the result.
     """
 
     objects: Sequence[ObjectEdit] = ()

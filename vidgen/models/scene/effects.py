@@ -8,11 +8,10 @@ import cv2
 import numpy as np
 
 from vidgen.media.imaging.interpolation import interpolated
-from vidgen.media.imaging.masks import blurred, components, feathered, grown, without_holes
+from vidgen.media.imaging.masks import blurred, feathered, grown, without_holes
 from vidgen.models.scene.compositing import over, resized
-from vidgen.models.scene.edits import ObscuringStyle, Selection
+from vidgen.models.scene.edits import ObscuringStyle
 from vidgen.models.scene.matting import cut_out
-from vidgen.models.scene.store import Scene
 
 _BLOCKS_PER_OBJECT = 6
 """Along the side of a square with the object's area. A face of six blocks is far below what people can recognize."""
@@ -23,6 +22,8 @@ _MARGIN_BLOCKS = 0.5
 """An object is covered in full this far beyond its mask. A blur fades out over the same distance again."""
 _MAX_HOLE_BLOCKS = 9
 """Holes with a smaller area are covered too: the mask of a face may leave out its glasses."""
+REACH_BLOCKS = 1.25
+"""Either style changes pixels about this far beyond a mask."""
 _SMALL_SIGMA_PIXELS = 3
 """A wide blur is computed at the size at which it has this sigma."""
 _BACKGROUND_SIGMA_SIDES = 0.025
@@ -32,21 +33,20 @@ _BACKGROUND_SIDE_PIXELS = 240
 """The shorter side at which the background is continued behind the subjects."""
 
 
-def block_pixels(scene: Scene, selection: Selection) -> int:
-    """The side of the blocks that hide an object where it is largest. It holds for the whole clip, so the blocks stand still."""
-    areas = (part.num_pixels for index in range(scene.num_frames) for part in components(selection.mask(scene.maps(index))))
-    return max(_MIN_BLOCK_PIXELS, round(math.sqrt(max(areas, default=0)) / _BLOCKS_PER_OBJECT))
+def block_pixels(object_pixels: int) -> int:
+    """The side of the blocks that hide an object with this area."""
+    return max(_MIN_BLOCK_PIXELS, round(math.sqrt(object_pixels) / _BLOCKS_PER_OBJECT))
 
 
 def obscured(frame: np.ndarray, mask: np.ndarray, style: ObscuringStyle, block: int) -> np.ndarray:
-    """A frame in which a mask, with its small holes and a margin, keeps no detail finer than `block` pixels."""
+    """A frame, uint8 or float32 [H,W,C], in which a mask with its small holes and a margin has no detail below `block` pixels."""
     if not mask.any():
         return frame
     if style == "blur":
         return over(frame, widely_blurred(frame, _SIGMA_BLOCKS * block), _blur_alpha(mask, block))
     margin_pixels = _MARGIN_BLOCKS * block
     whole_blocks = _block_means(without_holes(grown(mask, margin_pixels / 2), _MAX_HOLE_BLOCKS * block**2), block) > 0
-    return over(frame, np.rint(_block_means(frame, block)).astype(np.uint8), whole_blocks)
+    return over(frame, _like(frame, _block_means(frame, block)), whole_blocks)
 
 
 def with_background(frame: np.ndarray, subjects: np.ndarray, new: np.ndarray | None, feather: float = 0) -> np.ndarray:
@@ -65,10 +65,14 @@ def with_background(frame: np.ndarray, subjects: np.ndarray, new: np.ndarray | N
 
 
 def widely_blurred(image: np.ndarray, sigma_pixels: float) -> np.ndarray:
-    """A Gaussian blur of an image, uint8 [H,W,3], which takes no longer if it is wide."""
+    """A Gaussian blur of an image, uint8 or float32 [H,W,C], which takes no longer if it is wide."""
     scale = min(1.0, _SMALL_SIGMA_PIXELS / sigma_pixels)
     small = resized(image, tuple(max(1, round(scale * length)) for length in image.shape[:2]))
-    return np.rint(resized(blurred(small, scale * sigma_pixels), image.shape)).astype(np.uint8)
+    return _like(image, resized(blurred(small, scale * sigma_pixels), image.shape))
+
+
+def _like(image: np.ndarray, values: np.ndarray) -> np.ndarray:
+    return np.rint(values).astype(np.uint8) if image.dtype == np.uint8 else values
 
 
 def _blur_alpha(mask: np.ndarray, block: int) -> np.ndarray:

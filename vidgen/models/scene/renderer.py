@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 import cv2
 import numpy as np
@@ -11,9 +11,10 @@ import numpy as np
 from vidgen.errors import InputError
 from vidgen.media.imaging.conditions import resize_labels
 from vidgen.media.imaging.masks import feathered, grown
+from vidgen.models.scene.bridging import BridgedMasks
 from vidgen.models.scene.compositing import color_matched, over
-from vidgen.models.scene.edits import Edit, Maps, Selection
-from vidgen.models.scene.effects import block_pixels, obscured, with_background
+from vidgen.models.scene.edits import Edit, Maps, Obscuring, Selection
+from vidgen.models.scene.effects import REACH_BLOCKS, block_pixels, obscured, with_background
 from vidgen.models.scene.inpainting import inpainted
 from vidgen.models.scene.layers import Arrangement, Layer, arrange, arranged_maps, repainted
 from vidgen.models.scene.matting import cut_out
@@ -35,15 +36,19 @@ _COLOR_CONFIDENCE = 0.25
 class Renderer:
     """Gives any frame of any edit, uint8 [H,W,3]. Pixels that the edit does not reach are exactly those of the clip.
 
+    What an edit obscures is hidden in the filmed frames, before a `Compositor` reads them. So no plate, cutout or uncovered area
+    can bring it back.
+
     Args:
         generator: for what nobody filmed.
+        parts: the classes that are hidden with an object that they touch, as a face is with its person.
     """
 
-    def __init__(self, scene: Scene, generator: Generator | None = None) -> None:
+    def __init__(self, scene: Scene, generator: Generator | None = None, parts: Selection | None = None) -> None:
         self.scene = scene
         self._generator = generator
-        self._plates = functools.lru_cache(2)(functools.partial(Plate, scene))
-        self._block_pixels = functools.cache(functools.partial(block_pixels, scene))
+        self._hidden_masks = functools.cache(lambda area: BridgedMasks(scene, area, parts or Selection()))
+        self._compositors = functools.lru_cache(2)(self._new_compositor)
 
     def frame(self, index: int, edit: Edit) -> np.ndarray:
         """The edited frame.
@@ -52,15 +57,91 @@ class Renderer:
             InputError: it needs a generator, and there is none.
         """
         if not self.scene.has_frames:
-            return self._generated(index, self.maps(index, edit), np.ones(self.scene.size, bool))
+            return self._generated(index, edit, self.maps(index, edit), np.ones(self.scene.size, bool))
         arrangement = arrange(self.scene, edit, index)
-        frame = self.composite(index, edit, arrangement)
+        frame = self._compositor(index, edit).composite(index, edit, arrangement)
         if edit.repaint is not None or edit.new_classes:
             filmed = arranged_maps(self.scene, arrangement, index)
             wanted = repainted(filmed, edit, index)
             if (unfilmed := wanted.labels != filmed.labels).any():
-                frame = with_generated(frame, self._generated(index, wanted, unfilmed), wanted.labels, unfilmed)
-        return self._with_effects(frame, index, edit, arrangement)
+                frame = with_generated(frame, self._generated(index, edit, wanted, unfilmed), wanted.labels, unfilmed)
+        if edit.backdrop is None:
+            return frame
+        subjects = edit.backdrop.subjects.mask(arranged_maps(self.scene, arrangement, index))
+        new = None if edit.backdrop.frames is None else edit.backdrop.frames(index)
+        return with_background(frame, grown(subjects, edit.grow), new, edit.feather)
+
+    def maps(self, index: int, edit: Edit) -> Maps:
+        """The edited maps. They need no plate, so they are quick."""
+        return repainted(arranged_maps(self.scene, arrange(self.scene, edit, index), index), edit, index)
+
+    def plate(self, index: int, edit: Edit) -> np.ndarray:
+        """The frame without the objects of an edit."""
+        hole = Selection.union(edit.objects).mask(self.scene.maps(index))
+        return self._compositor(index, edit).composite(index, edit, Arrangement(hole))
+
+    def cutout(self, index: int, edit: Edit) -> np.ndarray:
+        """The objects of an edit where they were filmed, uint8 [H,W,4] with straight alpha."""
+        return self._compositor(index, edit).cutout(index, edit)
+
+    def matte(self, index: int, edit: Edit) -> np.ndarray:
+        """The alpha of `cutout` as a gray frame."""
+        return cv2.merge([self.cutout(index, edit)[..., 3]] * 3)
+
+    def hidden_mask(self, index: int, area: Selection) -> np.ndarray:
+        """Where an obscured object is hidden in a filmed frame, bool [H,W]."""
+        return self._hidden_masks(area)(index)
+
+    def obscure(self, pixels: np.ndarray, index: int, edit: Edit) -> np.ndarray:
+        """Hide what an edit obscures in the pixels of a filmed frame, uint8 or float32 [H,W,C]."""
+        return self._obscured(pixels, index, _obscured_at(index, edit), edit.grow)
+
+    def _obscured(self, pixels: np.ndarray, index: int, items: tuple[Obscuring, ...], grow: float) -> np.ndarray:
+        for item in items:
+            pixels = obscured(pixels, grown(self.hidden_mask(index, item.area), max(0, grow)), item.style, self._block(item))
+        return pixels
+
+    def _block(self, item: Obscuring) -> int:
+        """It hides an object where that is largest, and holds for the whole clip, so that the blocks stand still."""
+        return item.block_pixels or block_pixels(self._hidden_masks(item.area).max_pixels)
+
+    def _compositor(self, index: int, edit: Edit) -> Compositor:
+        items = _obscured_at(index, edit)
+        return self._compositors(items, edit.grow if items else 0)
+
+    def _new_compositor(self, items: tuple[Obscuring, ...], grow: float) -> Compositor:
+        """One that sees these objects in no frame, not even outside their times, since holes are filled from other frames."""
+        if not items:
+            return Compositor(self.scene)
+        scene = self.scene.retouched(functools.partial(self._obscured, items=items, grow=grow))
+        return Compositor(scene, [(item.area, REACH_BLOCKS * self._block(item)) for item in items])
+
+    def _generated(self, index: int, edit: Edit, maps: Maps, needed: np.ndarray) -> np.ndarray:
+        """A model remembers the sharp clip, so what it draws is obscured too."""
+        if self._generator is None:
+            raise InputError("repainting needs a model, since the edited area cannot be filled from the clip's own frames")
+        frame = self._generator(index, maps, needed)
+        for item in _obscured_at(index, edit):
+            mask = item.area.mask(maps) | self.hidden_mask(index, item.area)
+            frame = obscured(frame, grown(mask, max(0, edit.grow)), item.style, self._block(item))
+        return frame
+
+
+def _obscured_at(index: int, edit: Edit) -> tuple[Obscuring, ...]:
+    return tuple(item for item in edit.obscured if item.times[0] <= index < item.times[1])
+
+
+class Compositor:
+    """Rearranges the filmed pixels of a scene.
+
+    Args:
+        halos: objects whose colors reach so many pixels beyond their masks, since they were blurred.
+    """
+
+    def __init__(self, scene: Scene, halos: Sequence[tuple[Selection, float]] = ()) -> None:
+        self.scene = scene
+        self._halos = halos
+        self._plates = functools.lru_cache(2)(functools.partial(Plate, scene))
 
     def composite(self, index: int, edit: Edit, arrangement: Arrangement) -> np.ndarray:
         """All that was filmed, from back to front: the plate, subjects that were hidden, shadows, and objects."""
@@ -75,16 +156,8 @@ class Renderer:
             frame = self._with_object(frame, index, edit, layer)
         return frame
 
-    def maps(self, index: int, edit: Edit) -> Maps:
-        """The edited maps. They need no plate, so they are quick."""
-        return repainted(arranged_maps(self.scene, arrange(self.scene, edit, index), index), edit, index)
-
-    def plate(self, index: int, edit: Edit) -> np.ndarray:
-        """The frame without the objects of an edit."""
-        return self.composite(index, edit, Arrangement(Selection.union(edit.objects).mask(self.scene.maps(index))))
-
     def cutout(self, index: int, edit: Edit) -> np.ndarray:
-        """The objects of an edit where they were filmed, uint8 [H,W,4] with straight alpha."""
+        """See `Renderer.cutout`."""
         selection = Selection.union(edit.objects)
         # Nothing is removed here, and a plate that reaches further under the edge would make the matte harder.
         plate = self._plates(selection, max(0, edit.grow), edit.shadows, traces=False)
@@ -92,28 +165,13 @@ class Renderer:
         # Transparent pixels are black, or the file would hold the whole clip.
         return np.dstack([colors * grown(alpha > 0, 2)[..., None], np.rint(255 * alpha).astype(np.uint8)])
 
-    def matte(self, index: int, edit: Edit) -> np.ndarray:
-        """The alpha of `cutout` as a gray frame."""
-        return cv2.merge([self.cutout(index, edit)[..., 3]] * 3)
-
     def _plate(self, edit: Edit) -> Plate:
-        return self._plates(Selection.union(edit.objects), max(0, edit.grow), edit.shadows)
+        selection = Selection.union(edit.objects)
+        halo_pixels = max((pixels for area, pixels in self._halos if Selection.union([selection, area]) == selection), default=0)
+        return self._plates(selection, max(0, edit.grow) + halo_pixels, edit.shadows)
 
     def _cut_out(self, index: int, edit: Edit, plate: Plate, mask: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
         return cut_out(self.scene.frame(index), plate.frame(index), grown(mask, edit.grow), edit.feather)
-
-    def _with_effects(self, frame: np.ndarray, index: int, edit: Edit, arrangement: Arrangement) -> np.ndarray:
-        if not edit.obscured and edit.backdrop is None:
-            return frame
-        maps = arranged_maps(self.scene, arrangement, index)
-        for item in edit.obscured:
-            if item.times[0] <= index < item.times[1]:
-                block = item.block_pixels or self._block_pixels(item.area)
-                frame = obscured(frame, grown(item.area.mask(maps), max(0, edit.grow)), item.style, block)
-        if edit.backdrop is not None:
-            new = None if edit.backdrop.frames is None else edit.backdrop.frames(index)
-            frame = with_background(frame, grown(edit.backdrop.subjects.mask(maps), edit.grow), new, edit.feather)
-        return frame
 
     def _with_hidden_parts(self, frame: np.ndarray, index: int, plate: Plate, hole: np.ndarray) -> np.ndarray:
         """Subjects that move are not in the plate, so what a hole uncovers of them is inpainted."""
@@ -133,11 +191,6 @@ class Renderer:
         colors = inpainted(colors, layer.hidden & ~layer.mask, layer.mask, textured=False)
         moved = np.rint(layer.transform(colors, cv2.INTER_CUBIC, cv2.BORDER_REPLICATE)).clip(0, 255).astype(np.uint8)
         return over(frame, moved, layer.transform(alpha, cv2.INTER_LINEAR) * ~layer.occluders)
-
-    def _generated(self, index: int, maps: Maps, needed: np.ndarray) -> np.ndarray:
-        if self._generator is None:
-            raise InputError("repainting needs a model, since the edited area cannot be filled from the clip's own frames")
-        return self._generator(index, maps, needed)
 
 
 def with_generated(frame: np.ndarray, generated: np.ndarray, labels: np.ndarray, unfilmed: np.ndarray) -> np.ndarray:

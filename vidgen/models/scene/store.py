@@ -103,22 +103,24 @@ class Scene:
         scale = min(1.0, _CELLS_PER_SIDE / min(size))
         self.grid = round(scale * size[0]), round(scale * size[1])
         self._fine_grid = FINE_PIXELS_PER_CELL * self.grid[0], FINE_PIXELS_PER_CELL * self.grid[1]
-        self._read_maps = read_maps
+        self._read_maps, self._open_frames = read_maps, open_frames
         cached_blocks = CACHED_FRAMES // _BLOCK_FRAMES + 2
         self._packed_maps = functools.lru_cache(cached_blocks)(self._pack_maps)
         self._packed_frames = functools.lru_cache(cached_blocks)(self._pack_frames)
         self.maps = functools.lru_cache(2)(self._maps)
         self.neighbor = functools.lru_cache(2 * _BLOCK_FRAMES)(self._neighbor)
         self._stance = functools.lru_cache(CACHED_FRAMES)(self._measure_stance)
-        if layout is not None:
-            self.layout = layout
+        self._layout = functools.cache(lambda: layout or self._find_layout())
         if open_frames is not None:
             self.frame = functools.lru_cache(1)(open_frames())
             self._read_ahead = open_frames()
 
-    @functools.cached_property
+    @property
     def layout(self) -> Layout:
         """What the label maps tell about the whole clip."""
+        return self._layout()
+
+    def _find_layout(self) -> Layout:
         size = min(self.size, self._fine_grid)
 
         def labels_at(index: int) -> np.ndarray:
@@ -128,6 +130,18 @@ class Scene:
         if self.num_frames > NUM_SAMPLES:
             indices = telling_frames(map(labels_at, progress.follow(indices, "reading the label maps", self.num_frames)))
         return Layout.of([labels_at(index) for index in indices])
+
+    def retouched(self, retouch: Callable[[np.ndarray, int], np.ndarray]) -> Scene:
+        """The same scene, in which every reader gets a function of a frame and its index in place of that frame."""
+
+        def open_frames() -> Callable[[int], np.ndarray]:
+            assert self._open_frames is not None
+            read = self._open_frames()
+            return lambda index: retouch(read(index), index)
+
+        scene = Scene(self.num_frames, self.size, self.maps, open_frames)
+        scene.maps, scene._layout = self.maps, self._layout
+        return scene
 
     def coarse(self, index: int) -> np.ndarray:
         """A frame on the grid, float32 [h,w,3]."""

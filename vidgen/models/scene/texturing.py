@@ -26,7 +26,7 @@ from vidgen.models.scene.exemplars import Exemplars, Track
 from vidgen.models.scene.footage import Footage
 from vidgen.models.scene.layers import arranged_maps
 from vidgen.models.scene.patches import Patch, Patches
-from vidgen.models.scene.renderer import Renderer, with_generated
+from vidgen.models.scene.renderer import Compositor, with_generated
 
 _CLASS_RIM_PIXELS = 2
 """Patches fade out over this distance from the border of their class. Pixels are those of the label maps."""
@@ -62,7 +62,7 @@ class Texturer:
 
     footage: Footage
     names: Sequence[str]
-    renderer: Renderer
+    compositor: Compositor
     exemplars: Exemplars
     textures: Patches
     index: int | None = None
@@ -78,11 +78,11 @@ class Texturer:
         """One for frames of this (height, width); None without footage of that shape."""
         if footage is None or table is None or not is_same_shape(size, footage.keyframe(0).shape):
             return None
-        return cls(footage, table.names, Renderer(footage.scene(size)), Exemplars(footage), Patches(footage))
+        return cls(footage, table.names, Compositor(footage.scene(size)), Exemplars(footage), Patches(footage))
 
     def restarted(self) -> Texturer:
         """One for another video."""
-        return Texturer(self.footage, self.names, self.renderer, self.exemplars, self.textures)
+        return Texturer(self.footage, self.names, self.compositor, self.exemplars, self.textures)
 
     def step(self, drawn: np.ndarray, labels: np.ndarray, unedited: np.ndarray | None = None) -> tuple[np.ndarray, Texturer]:
         """The network's frame, uint8 [H,W,3], with real pixels.
@@ -93,7 +93,7 @@ class Texturer:
         labels = self._stored(labels)
         index = matching.identical_frame(self.footage, labels if unedited is None else self._stored(unedited), self.index)
         if index is None:
-            index = matching.edited_frame(self.footage, self.renderer.scene.layout, labels, self.index)
+            index = matching.edited_frame(self.footage, self.compositor.scene.layout, labels, self.index)
         return self._unfilmed(drawn, labels) if index is None else self._filmed(index, drawn, labels)
 
     def synthesize(
@@ -129,7 +129,7 @@ class Texturer:
         return resize_labels(labels.astype(np.uint8), self.footage.size)
 
     def _filmed(self, index: int, drawn: np.ndarray, labels: np.ndarray) -> tuple[np.ndarray, Texturer]:
-        scene = self.renderer.scene
+        scene = self.compositor.scene
         if np.array_equal(labels, self.footage.labels(index)):
             return self.footage.frame(index, scene.size), replace(self.restarted(), index=index, edited=self.edited)
         filmed = scene.maps(index).labels
@@ -137,7 +137,7 @@ class Texturer:
         arrangement = matching.inferred_arrangement(filmed, wanted, scene.layout)
         objects = np.any([arrangement.hole, *(layer.mask for layer in arrangement.layers)], axis=0)
         edited = tuple(sorted({*self.edited, *values_of(filmed[objects]).tolist()}))
-        frame = self.renderer.composite(index, Edit([ObjectEdit(edited)]), arrangement)
+        frame = self.compositor.composite(index, Edit([ObjectEdit(edited)]), arrangement)
         # The plate knows better than a map which scenery an object hid, and slivers along borders are only rounding.
         unfilmed = wanted != arranged_maps(scene, arrangement, index).labels
         unfilmed &= ~arrangement.hole | np.isin(wanted, [*scene.layout.subjects, *edited])
@@ -153,7 +153,7 @@ class Texturer:
         frame, after = before.synthesize(drawn, labels, np.ones(labels.shape, bool), geometry.flow if geometry else None)
         carried = self._carry(carried, geometry, labels) if carried and geometry and not geometry.is_cut else None
         if carried:
-            size = self.renderer.scene.size
+            size = self.compositor.scene.size
             real = warp(self.footage.frame(carried.index, size), resized_flow(carried.flow, size), cv2.INTER_CUBIC)
             frame = over(frame, real, resized(carried.alpha, size))
         return frame, replace(after, index=None, motion=motion, carried=carried)

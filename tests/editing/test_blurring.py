@@ -1,0 +1,159 @@
+"""What is blurred is unreadable in every frame of every file that an edit writes."""
+
+from fractions import Fraction
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+import vidgen
+from tests.animation.moving_scenes import texture
+from tests.scenes import scene_of
+from vidgen.labeling.prompts import with_classes
+from vidgen.media.color import Color
+from vidgen.media.frames import open_sink, open_source
+from vidgen.media.places import table_path
+from vidgen.models.scene.bridging import MAX_GAP_FRAMES, BridgedMasks
+from vidgen.models.scene.edits import ClassChange, Edit, Obscuring, Selection
+from vidgen.models.scene.renderer import Renderer
+from vidgen.system import durable
+
+SIGN, INSIDE = np.s_[36:60, 52:76], np.s_[39:57, 55:73, 1]
+PRINT = (np.indices((24, 24)) // 3).sum(axis=0) % 2
+
+
+@pytest.fixture(autouse=True)
+def _in_a_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def write(name, frames, **options):
+    with open_sink(name, time_base=Fraction(1, 25), frame_rate=Fraction(25), **options) as sink:
+        for index, frame in enumerate(frames):
+            sink.write(frame, index)
+
+
+def post_and_sign(count=12):
+    """A post, class 2, passes in front of a sign, class 1."""
+    frames, maps = np.stack([texture(96, 128)] * count), np.zeros((count, 96, 128), np.uint8)
+    for index, (frame, ids) in enumerate(zip(frames, maps, strict=True)):
+        post = np.s_[20:80, 4 + 8 * index : 36 + 8 * index]
+        frame[SIGN], ids[SIGN] = 255 * PRINT[..., None], 1
+        frame[post], ids[post] = (200, 30, 30), 2
+    return frames, maps
+
+
+def legible(frames):
+    signs = [frame[INSIDE].astype(float).ravel() for frame in frames]
+    return [
+        index for index, sign in enumerate(signs) if sign.std() > 1 and np.corrcoef(sign, PRINT[3:-3, 3:-3].ravel())[0, 1] > 0.5
+    ]
+
+
+def read(name):
+    return [frame.pixels for frame in open_source(name).native()]
+
+
+@pytest.mark.mostly_long
+@pytest.mark.parametrize("style", ["blur", "pixelate"])
+@pytest.mark.parametrize(
+    "options", [{"select": "1", "cutout": "layer/"}, {"select": "2", "plate": "layer/"}, {"remove": "2", "plate": "layer/"}]
+)
+def test_no_layer_and_no_uncovered_area_shows_the_sign(style, options):
+    frames, maps = post_and_sign()
+    write("clip/", frames)
+    write("maps/", maps, kind="labels")
+    vidgen.edit("clip", "out/", labels="maps", **{style: "1"}, **options)
+    assert legible(frames)
+    assert legible(read("out")) == legible(read("layer")) == []
+
+
+@pytest.mark.long
+def test_frames_outside_the_times_of_a_blur_lend_it_no_sharp_pixels():
+    frames, maps = post_and_sign()
+    write("clip/", frames)
+    write("maps/", maps, kind="labels")
+    vidgen.edit("clip", "out/", labels="maps", blur="1@3f-9f", remove="2")
+    assert legible(read("out")) == [0, 1, 2, 9, 10, 11]
+
+
+def test_layers_alone_get_no_video_beside_them():
+    frames, maps = post_and_sign(1)
+    write("clip/", frames)
+    write("maps/", maps, kind="labels")
+    vidgen.edit("clip", labels="maps", blur="1", select="1", cutout="layer/")
+    assert sorted(path.name for path in Path().iterdir()) == ["clip", "layer", "maps"]
+
+
+def test_print_that_is_brighter_than_white_is_hidden_and_keeps_its_light():
+    frame, ids = np.full((96, 128, 3), 300, np.float32), post_and_sign(1)[1]
+    frame[SIGN] += 200 * PRINT[..., None]
+    write("clip/%04d.exr", [frame], color=Color(bits=32, is_float=True))
+    write("maps/", ids, kind="labels")
+    vidgen.edit("clip", "out/%04d.exr", labels="maps", blur="1")
+    assert (legible(read("clip")), legible(read("out"))) == ([0], [])
+    assert read("out")[0][INSIDE].mean() == pytest.approx(400, abs=20)
+
+
+def test_a_face_with_a_class_of_its_own_is_hidden_with_its_person():
+    frames, maps = post_and_sign(1)
+    maps[:] = 0
+    maps[0, 36:60, 52:76], maps[0, 60:90, 52:76] = 1, 2
+    write("clip/", frames)
+    write("maps.mkv", maps, kind="labels")
+    durable.write_json(table_path("maps.mkv"), with_classes(None, ["faces", "person"]).to_dict())
+    vidgen.edit("clip", "out/", labels="maps.mkv", blur="person")
+    assert legible(read("out")) == []
+
+
+def test_what_a_model_draws_of_a_hidden_class_is_hidden():
+    frames, maps = post_and_sign(1)
+    renderer = Renderer(scene_of(np.where(maps == 1, 3, 0), frames), lambda *_: frames[0])
+    repainted = [ClassChange(Selection((3,)), 1)]
+    assert legible([renderer.frame(0, Edit(new_classes=repainted))]) == [0]
+    assert legible([renderer.frame(0, Edit(new_classes=repainted, obscured=[Obscuring(Selection((1,)))]))]) == []
+
+
+def squares(count, step, top=10):
+    maps = np.zeros((count, 64, 200), np.uint8)
+    for index, ids in enumerate(maps):
+        ids[top : top + 12, 10 + step * index : 22 + step * index] = 1
+    return maps
+
+
+def bridged(maps):
+    masks = BridgedMasks(scene_of(maps, None), Selection((1,)), Selection())
+    return np.stack([masks(index) for index in range(len(maps))])
+
+
+@pytest.mark.parametrize("step", [0, 3, 14])
+@pytest.mark.parametrize("gap", [np.s_[4:5], np.s_[3:8]])
+def test_a_gap_is_bridged_along_the_path_of_the_object(step, gap):
+    whole = squares(12, step)
+    maps = whole.copy()
+    maps[gap] = 0
+    masks = bridged(maps)
+    assert masks[whole > 0].all()
+    assert masks.sum(axis=(1, 2)).max() <= 2 * 12**2
+
+
+@pytest.mark.parametrize("lost", [np.s_[4:7, :30], np.s_[4:7, :16]], ids=["all of it", "half of it"])
+def test_one_of_two_objects_is_bridged(lost):
+    whole = squares(12, 2) | squares(12, 2, top=32)
+    maps = whole.copy()
+    maps[lost] = 0
+    assert bridged(maps)[whole > 0].all()
+
+
+def test_a_mask_that_starts_late_and_ends_early_is_held():
+    whole = squares(8, 0)
+    maps = whole.copy()
+    maps[[0, 1, 7]] = 0
+    assert bridged(maps)[whole > 0].all()
+
+
+def test_nothing_is_added_for_quick_objects_or_long_absences():
+    quick, absent = squares(12, 14), squares(MAX_GAP_FRAMES + 3, 0)
+    absent[1:-1] = 0
+    assert np.array_equal(bridged(quick), quick > 0)
+    assert np.array_equal(bridged(absent), absent > 0)

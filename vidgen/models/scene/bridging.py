@@ -1,0 +1,155 @@
+"""The masks of an object that is to be hidden, without the short gaps that trackers and detectors leave.
+
+An area ends where the next frame's mask does not cover it, and starts where the last frame's did not. An end is joined to the
+next start of about its size nearby, and the frames between them get both shapes on a straight path. An area that only moves
+quickly ends and starts again at once, so nothing is added for it.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from vidgen.media.imaging.areas import connected_to
+from vidgen.media.imaging.cuts import are_unrelated
+from vidgen.media.imaging.masks import Component, components, grown
+from vidgen.models.scene.edits import Selection
+from vidgen.models.scene.store import Scene
+
+MAX_GAP_FRAMES = 30
+"""About a second. An object that is missing for longer is taken to be out of view."""
+_MAX_HELD_FRAMES = 3
+"""A gap at either end of the clip has only one side, whose shape stays in place."""
+_MIN_COVERED_SHARE = 0.75
+_MIN_RETURNING_SHARE = 0.5
+"""Of the area that ended."""
+_SIDES_PER_FRAME, _MAX_SIDES = 1.5, 3
+"""How far an area may move, in its own size: in one frame, and in all if it could be mistaken for another."""
+_DRIFT_SIDES_PER_FRAME, _MAX_DRIFT_SIDES = 0.05, 0.5
+"""A path is not quite straight, so its shapes grow toward the middle of the gap."""
+_MIN_PIXELS, _MAX_AREAS = 4, 200
+"""These bound the work for noisy maps."""
+
+
+@dataclass(frozen=True, eq=False)
+class _Area:
+    index: int
+    shape: Component
+    num_pixels: int
+
+    @property
+    def center(self) -> np.ndarray:
+        return np.asarray(self.shape.box.reshape(2, 2).mean(axis=0))
+
+    @property
+    def side(self) -> int:
+        return max(self.shape.mask.shape)
+
+
+class BridgedMasks:
+    """Reads all maps of a scene once, and then gives the mask of a selection in any frame.
+
+    Args:
+        parts: what belongs to the selection where it touches it, as a face does to a person.
+
+    Attributes:
+        max_pixels: the size of its largest connected area in any frame.
+    """
+
+    def __init__(self, scene: Scene, selection: Selection, parts: Selection) -> None:
+        self._scene, self._selection, self._parts = scene, selection, parts
+        self._bridges: dict[int, list[tuple[_Area, _Area]]] = defaultdict(list)
+        self.max_pixels = 0
+        self._find_gaps()
+
+    def __call__(self, index: int) -> np.ndarray:
+        """The mask of a frame, bool [H,W]."""
+        mask = self._labeled(index)
+        for end, start in self._bridges.get(index, ()):
+            share = (index - end.index) / (start.index - end.index) if start is not end else 0
+            center = end.center + share * (start.center - end.center)
+            drift = min(_MAX_DRIFT_SIDES, _DRIFT_SIDES_PER_FRAME * min(abs(index - end.index), abs(start.index - index)))
+            for area in (end, start):
+                _stamp(mask, area.shape.mask, center, math.ceil(drift * area.side))
+        return mask
+
+    def _labeled(self, index: int) -> np.ndarray:
+        maps = self._scene.maps(index)
+        mask = self._selection.mask(maps)
+        if self._parts.classes and (parts := self._parts.mask(maps) & ~mask).any():
+            mask |= connected_to(grown(mask, 2) & parts, parts)
+        return mask
+
+    def _find_gaps(self) -> None:
+        ends: list[_Area] = []
+        last_shown: list[_Area] = []
+        before, mask_before = list[_Area](), np.zeros(self._scene.size, bool)
+        for index in range(self._scene.num_frames):
+            mask = self._labeled(index)
+            shapes = sorted(components(mask, _MIN_PIXELS), key=lambda shape: -shape.num_pixels)[:_MAX_AREAS]
+            areas = [_Area(index, shape, shape.num_pixels) for shape in shapes]
+            ends = [end for end in ends if index - end.index <= MAX_GAP_FRAMES + 1] + _uncovered(before, mask)
+            if areas:
+                self.max_pixels = max(self.max_pixels, areas[0].num_pixels)
+                if last_shown:
+                    ends = self._join(ends, _uncovered(areas, mask_before), last_shown[0].index)
+                else:
+                    self._hold(areas, range(index))
+                last_shown = areas
+            before, mask_before = areas, mask
+        if last_shown:
+            self._hold(last_shown, range(last_shown[0].index + 1, self._scene.num_frames))
+
+    def _join(self, ends: Sequence[_Area], starts: Sequence[_Area], last_shown: int) -> list[_Area]:
+        """Bridge from some ends to the starts of a frame, and return the ends that stay open."""
+        joined: set[_Area] = set()
+        continued: set[_Area] = set()
+        for _, _, end, start in sorted(_candidates(ends, starts, last_shown), key=lambda pair: pair[:2]):
+            if end in joined or start in continued:
+                continue
+            gap = range(end.index + 1, start.index)
+            if not gap:
+                continued.add(start)
+            elif not (self._is_cut(end.index, gap[0]) and self._is_cut(end.index, start.index)):
+                for index in gap:
+                    self._bridges[index].append((end, start))
+            joined.add(end)
+        return [end for end in ends if end not in joined]
+
+    def _hold(self, areas: Sequence[_Area], gap: range) -> None:
+        if 0 < len(gap) <= _MAX_HELD_FRAMES and not self._is_cut(areas[0].index, gap[0]):
+            for index in gap:
+                self._bridges[index] += [(area, area) for area in areas]
+
+    def _is_cut(self, first: int, second: int) -> bool:
+        """Whether two frames are different photos or shots."""
+        return self._scene.has_frames and are_unrelated(self._scene.neighbor(first), self._scene.neighbor(second))
+
+
+def _uncovered(areas: Sequence[_Area], mask: np.ndarray) -> list[_Area]:
+    return [area for area in areas if mask[area.shape.window][area.shape.mask].mean() < _MIN_COVERED_SHARE]
+
+
+def _candidates(ends: Sequence[_Area], starts: Sequence[_Area], last_shown: int) -> Iterator[tuple[bool, float, _Area, _Area]]:
+    """Yield each pair that may be one object, after whether frames lie between them, and their distance."""
+    centers, sizes = np.reshape([start.center for start in starts], (-1, 2)), np.array([start.num_pixels for start in starts])
+    for end in ends if starts else ():
+        steps = starts[0].index - end.index
+        sides = _SIDES_PER_FRAME * steps if end.index == last_shown else min(_SIDES_PER_FRAME * steps, _MAX_SIDES)
+        distances = np.linalg.norm(centers - end.center, axis=1)
+        share = _MIN_COVERED_SHARE if steps == 1 else _MIN_RETURNING_SHARE
+        for place in np.flatnonzero((distances <= sides * end.side) & (sizes >= share * end.num_pixels)):
+            yield steps > 1, distances[place], end, starts[place]
+
+
+def _stamp(mask: np.ndarray, shape: np.ndarray, center: np.ndarray, margin_pixels: int) -> None:
+    """Add a shape with a margin to a mask, around an (x, y)."""
+    shape = grown(np.pad(shape, margin_pixels), margin_pixels)
+    left, top = np.rint(center - np.divide(shape.shape[::-1], 2))
+    shift = np.array([[1, 0, left], [0, 1, top]])
+    mask |= cv2.warpAffine(shape.view(np.uint8), shift, mask.shape[::-1], flags=cv2.INTER_NEAREST) > 0

@@ -62,14 +62,17 @@ def test_maps_of_one_part_do_not_serve_another():
     assert (KeptMaps("clip.mkv[0:2]").labels, KeptMaps("clip.mkv[2:4]").labels) == (None, "clip.labels.mkv")
 
 
-def test_maps_without_a_fingerprint_are_judged_by_name_and_date(caplog):
+def test_maps_without_a_fingerprint_are_judged_by_name_and_date():
     film([disks(20)])
     vidgen.label("clip.mkv", find="ball").save()
     drop_from_report("clip_fingerprint")
     shutil.copy("clip.mkv", "clip.mov")
-    os.utime("clip.labels.mkv", (1, 1))
     assert (KeptMaps("clip.mkv").labels, KeptMaps("clip.mov").labels) == ("clip.labels.mkv", None)
-    assert "clip.mkv is newer than clip.labels.mkv" in caplog.text
+    os.utime("clip.labels.mkv", (1, 1))
+    with pytest.raises(InputError, match="is newer than its label maps"):
+        vidgen.edit("clip.mkv", "out/", blur="ball")
+    assert not Path("out").exists()
+    assert vidgen.edit("clip.mkv", "out/", labels="clip.labels.mkv", blur="ball")["frames"] == 1
     assert cli.main(["label", "clip.mov", "--find", "ball"]) != 0, "it would replace the maps of the other clip"
     REPORT.unlink()
     with pytest.raises(InputError, match=r"of clip\.mov or of clip\.mkv"):
@@ -119,18 +122,25 @@ def test_training_takes_only_the_maps_that_were_asked_for():
     assert _has_labels(Path("clip.mkv"))
 
 
-def test_a_layer_without_an_object_still_shows_that_of_the_first_edit(caplog):
+def test_an_earlier_edit_does_not_choose_the_object_of_a_layer():
     film([PERSON])
     vidgen.edit("clip.mkv", blur="horse")
-    vidgen.edit("clip.mkv", matte="matte/")
-    matte = open_source("matte").read(0, 1)[0].pixels
-    assert (matte[60, 320, 0], matte[60, 120, 0]) == (255, 0)
-    assert "the matte, cutout or plate is made for 'horse'" in caplog.text
+    with pytest.raises(InputError, match="no object is named"):
+        vidgen.edit("clip.mkv", matte="matte/")
 
 
-def test_faces_that_were_labeled_by_outlines_get_a_warning(caplog):
+@pytest.mark.parametrize("field", ["boxes", "search_version"])
+def test_faces_that_were_labeled_by_outlines_or_an_earlier_search_are_searched_again(field):
     film([PERSON])
     vidgen.label("clip.mkv", find="faces").save()
-    drop_from_report("boxes")
-    vidgen.edit("clip.mkv", blur="faces")
-    assert "may leave parts uncovered" in caplog.text
+    assert not vidgen.edit("clip.mkv", blur="faces")["labeled"]
+    drop_from_report(field)
+    assert vidgen.edit("clip.mkv", blur="faces")["labeled"]["faces"]["boxes"] == ["faces"]
+
+
+def test_a_cache_that_is_older_than_its_clip_is_searched_again():
+    film([disks(20)])
+    vidgen.edit("clip.mkv", blur="ball")
+    drop_from_report("clip_fingerprint")
+    os.utime("clip.labels.mkv", (1, 1))
+    assert vidgen.edit("clip.mkv", blur="ball")["labeled"]

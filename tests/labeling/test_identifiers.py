@@ -149,10 +149,38 @@ def test_a_near_face_does_not_widen_the_blur_of_a_far_one():
     assert np.array_equal(result[124:, 280:], frame[124:, 280:])
 
 
-def test_a_layer_with_sharp_faces_gets_a_warning(caplog):
-    film([boxes(face=A_FACE)])
-    vidgen.edit("clip.mkv", blur="faces", cutout="layer/")
-    assert "nothing is blurred or pixelated in a cutout or clean plate" in caplog.text
+@pytest.fixture
+def _two_faces(monkeypatch):
+    monkeypatch.setitem(KINDS, "face", (*KINDS["face"], *KINDS["horse"]))
+    film([boxes(face=A_FACE, horse=np.s_[20:50, 250:280])])
+
+
+@pytest.mark.usefixtures("_two_faces")
+@pytest.mark.parametrize(("words", "num_hidden"), [("face", 2), ("the face", 2), ("one face", 1), ("left face", 1)])
+def test_every_face_is_hidden_unless_a_number_or_a_place_says_otherwise(words, num_hidden):
+    mask = covered(vidgen.edit("clip.mkv", blur=f"{words}:8"))
+    assert mask[35, [35, 265]].sum() == num_hidden
+
+
+@pytest.mark.usefixtures("_two_faces")
+@pytest.mark.parametrize(("labeled", "blurred"), [("face", "face"), ("face", "faces"), ("face and number plate",) * 2])
+def test_maps_of_one_face_do_not_serve_to_hide_faces(labeled, blurred):
+    vidgen.label("clip.mkv", find=labeled).save()
+    vidgen.edit("clip.mkv", "out/", blur=blurred)
+    before, after = (open_source(name).read(0, 1)[0].pixels for name in ("clip.mkv", "out"))
+    assert (before != after).any(axis=2)[21, [21, 251]].all()
+
+
+@pytest.mark.parametrize("is_labeled", [False, True])
+def test_no_picture_beside_the_clip_shows_a_hidden_face(is_labeled):
+    film([face_at(30)])
+    if is_labeled:
+        vidgen.edit("clip.mkv", blur="faces")
+    picture = read_image(Path(vidgen.edit("clip.mkv", preview=True, blur="faces")["output"]))
+    scale = 960 / open_source("clip.mkv").size[1]
+    across_the_edge = picture[44 + round(35 * scale), 44 + round(28 * scale) : 44 + round(32 * scale)].astype(int)
+    assert 0 < np.abs(np.diff(across_the_edge, axis=0)).max() < 10
+    assert not list(Path().glob("*.found.png"))
 
 
 def face_at(left):
@@ -179,7 +207,7 @@ def test_kept_maps_that_skipped_frames_are_not_used():
     vidgen.edit("clip.mkv", blur="faces")
     assert not vidgen.edit("clip.mkv", blur="faces")["labeled"]
     file = Path("clip.labels.mkv.json")
-    file.write_text(json.dumps({key: value for key, value in json.loads(file.read_text()).items() if key != "searched_jumps"}))
+    file.write_text(json.dumps({key: value for key, value in json.loads(file.read_text()).items() if key != "search_version"}))
     assert vidgen.edit("clip.mkv", blur="faces")["labeled"]
 
 

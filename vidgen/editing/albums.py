@@ -11,6 +11,7 @@ from vidgen.errors import ConfigError
 from vidgen.labeling.runs import runs_of
 from vidgen.labeling.words import NotFoundError
 from vidgen.media import images, paths
+from vidgen.media.anonymity import anonymized
 from vidgen.media.frames import FrameSource, ImageSource, open_source, output_place, write_edited
 from vidgen.system import durable, progress
 
@@ -27,8 +28,11 @@ def is_album(source: FrameSource) -> TypeGuard[ImageSource]:
     )
 
 
-def edit_album(album: ImageSource, out: str | Path, edit_photo: EditPhoto, *, overwrite: bool) -> dict[str, Any]:
+def edit_album(album: ImageSource, out: str | Path, edit_photo: EditPhoto, *, is_hiding: bool, overwrite: bool) -> dict[str, Any]:
     """Write all photos into a folder, or none. One that lacks the objects is named, and written as it is.
+
+    Args:
+        is_hiding: whether the edit obscures something. Such a photo is then `anonymized` like the others.
 
     Raises:
         ConfigError: the output is no folder.
@@ -56,7 +60,7 @@ def edit_album(album: ImageSource, out: str | Path, edit_photo: EditPhoto, *, ov
                 if len(unchanged) == album.count():
                     raise NotFoundError(f"{error}, nor in the other photos") from error
                 log.warning("%s, so the photo is left unchanged", error)
-                photo = open_source(file)
+                photo = anonymized(open_source(file)) if is_hiding else open_source(file)
                 write_edited(photo, (frame.pixels for frame in photo), folder / f"{stem}.png")
     runs = {name: runs_of(indices) for name, indices in overlooked.items()}
     return {"output": str(out), "frames": album.count(), "unchanged": unchanged, "overlooked": runs}

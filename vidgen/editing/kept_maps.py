@@ -15,12 +15,11 @@ from pathlib import Path
 
 from vidgen.editing.clips import table_of
 from vidgen.errors import InputError
-from vidgen.labeling.jumps import find_jumps
 from vidgen.labeling.overpainting import BACKGROUND
-from vidgen.labeling.words import Query, class_named, names_identifier
+from vidgen.labeling.words import Query, class_named, names_identifier, single_names, to_hide
 from vidgen.media import paths
 from vidgen.media.frames import FOLDER_FRAME_RATE, open_source
-from vidgen.media.label_reports import LabelReport, are_maps_of, clip_fingerprint
+from vidgen.media.label_reports import SEARCH_VERSION, LabelReport, are_maps_of, clip_fingerprint
 from vidgen.media.places import LABELS_MARK, labels_beside, named_labels_beside
 
 log = logging.getLogger(__name__)
@@ -68,12 +67,16 @@ class KeptMaps:
         """Whether `labels` have more than faces and plates, which nobody wants to float before a new background."""
         return any(name != BACKGROUND and not names_identifier(name) for name in self.classes)
 
-    @property
-    def first_cached_object(self) -> str | None:
-        """The name of what the first edit of the clip searched for, unless that was faces or plates."""
-        if not self.report.is_cache or self.report.boxes or self.matching(self.main_file) is None:
-            return None
-        return next((name for name in table_of(self.main_file).names if name != BACKGROUND and not names_identifier(name)), None)
+    def known_classes(self, *, is_hiding: bool) -> tuple[str, ...]:
+        """The `classes` that need no search. To hide faces or plates, an earlier search must have put boxes on all of them."""
+        report = self.report
+
+        def is_incomplete(name: str) -> bool:
+            if name not in report.boxes:
+                return names_identifier(name) and any(one.get("name") == name for one in report.found)
+            return report.search_version < SEARCH_VERSION or any(to_hide(part) != part for part in single_names([name], ()))
+
+        return tuple(name for name in self.classes if not (is_hiding and is_incomplete(name)))
 
     def cached(self, query: Query) -> str | None:
         """Find the maps that an earlier edit has kept of an object."""
@@ -81,17 +84,9 @@ class KeptMaps:
             files = [self.main_file] if clip == self._location and self.report.is_cache else []
             for file in (*files, *itertools.takewhile(Path.exists, _cache_files(clip, query))):
                 maps = _holds(file, query) and self.matching(file, is_of_cut=clip != self._location)
-                if maps and not (query.is_obscured and self.may_skip_frames(file)):
+                if maps and not (query.is_obscured and LabelReport.beside(file).search_version < SEARCH_VERSION):
                     return maps
         return None
-
-    def may_skip_frames(self, file: Path) -> bool:
-        """Whether the search behind some maps left out frames that no tracker reaches."""
-        return not LabelReport.beside(file).searched_jumps and self._has_jumps
-
-    @functools.cached_property
-    def _has_jumps(self) -> bool:
-        return bool(find_jumps(self.source))
 
     def free_file(self, query: Query) -> Path:
         """Choose the file for new maps of an object, so that nothing is replaced."""

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import functools
 import logging
 import os
 import tempfile
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -22,10 +23,23 @@ from vidgen.labeling.places import output_places
 from vidgen.labeling.previews import Masks, preview
 from vidgen.labeling.prompts import with_classes
 from vidgen.labeling.runs import Runs
-from vidgen.labeling.words import NotFoundError, Query, class_named, names_identifier, single_names, warn_of_unchecked_words
+from vidgen.labeling.words import (
+    NotFoundError,
+    Query,
+    class_named,
+    names_identifier,
+    single_names,
+    to_hide,
+    warn_of_unchecked_words,
+)
 from vidgen.media import paths
 from vidgen.media.frames import FrameSource, open_source
+from vidgen.media.imaging.masks import components, union
 from vidgen.media.label_reports import LabelReport
+from vidgen.media.sources import ArraySource
+from vidgen.models.scene.edits import Selection
+from vidgen.models.scene.effects import block_pixels
+from vidgen.models.scene.effects import obscured as obscured_pixels
 from vidgen.models.weights.hub import OfflineError
 from vidgen.system import durable
 from vidgen.system.platforms import quoted
@@ -51,14 +65,23 @@ class NamedLabels:
     found: Mapping[str, Mapping[str, object]] = field(default_factory=dict)
 
 
+def whole_name(kept: KeptMaps, name: str) -> str:
+    """Spell out the name of something to hide, so that it means all that it may mean; see `to_hide`."""
+    known = kept.known_classes(is_hiding=True)
+    parts = single_names([name], known)
+    whole = [to_hide(part) if unknown_names([part], known) else part for part in parts]
+    return name if whole == parts and name not in kept.classes else "+".join(whole)
+
+
 def missing_objects(kept: KeptMaps, names: Sequence[str], obscured: Sequence[str] = ()) -> list[Query]:
     """Return a query for each named object that is no class of a clip's own maps.
 
     Args:
         obscured: the names of those that will be blurred or pixelated.
     """
-    to_obscure = {Query.parse(name).key for name in unknown_names(obscured, kept.classes)}
-    queries = map(Query.parse, unknown_names(names, kept.classes))
+    known = kept.known_classes(is_hiding=bool(obscured))
+    to_obscure = {Query.parse(name).key for name in unknown_names(obscured, known)}
+    queries = map(Query.parse, unknown_names(names, known))
     return [replace(query, is_obscured=query.key in to_obscure) for query in queries]
 
 
@@ -73,7 +96,7 @@ def labeled(kept: KeptMaps, names: Sequence[str], obscured: Sequence[str] = (), 
         ConfigError: the same, if the clip has maps: the name may be a mistyped class.
         CheckpointError: a network cannot be downloaded.
     """
-    _warn_of_gaps(kept, obscured)
+    known = kept.known_classes(is_hiding=bool(obscured))
     queries = missing_objects(kept, names, obscured)
     maps = {query.name: kept.cached(query) for query in queries}
     new = [query for query in queries if maps[query.name] is None]
@@ -92,13 +115,13 @@ def labeled(kept: KeptMaps, names: Sequence[str], obscured: Sequence[str] = (), 
             if not os.access(out.parent, os.W_OK):
                 log.warning("%s cannot be written, so the label maps are not kept", paths.display(out.parent))
                 out = passing
-            with _mistyped(query.name, kept.classes), absences.tolerate(query):
+            with _mistyped(query.name, known), absences.tolerate(query):
                 search = search or open_search(kept.source, new)
-                found[query.name] = _label(kept.source, query, out, search)
+                found[query.name] = _label(kept.source, query, out, search, has_picture=not obscured)
                 maps[query.name] = str(out)
-        present = [*kept.classes, *(name for name, where in maps.items() if where)]
-        hides_something = any(not unknown_names([name], present) for name in single_names(obscured, kept.classes))
-        with _mistyped(next(iter(absences.errors), ""), kept.classes):
+        present = [*known, *(name for name, where in maps.items() if where)]
+        hides_something = any(not unknown_names([name], present) for name in single_names(obscured, known))
+        with _mistyped(next(iter(absences.errors), ""), known):
             absences.report(has_others=hides_something)
         labels = kept.labels or next(filter(None, maps.values()), None)
         if labels is None:
@@ -115,18 +138,6 @@ def _no_maps(kept: KeptMaps) -> InputError:
         return InputError(f"{kept.source.name}: no object is named", hint="name one, as in `remove` dog or `select` dog")
     hint = f"name an object, as in `remove` dog; or click it: vidgen label {quoted(Path(kept.clip))} --click NAME:X,Y@0f"
     return InputError(f"{kept.source.name}: has no label maps; expected {paths.display(kept.main_file)}", hint=hint)
-
-
-def _warn_of_gaps(kept: KeptMaps, obscured: Sequence[str]) -> None:
-    """Warn if faces or plates may not be hidden whole by the clip's own maps of them."""
-    outlined = [name for one in kept.report.found if (name := one.get("name")) in kept.classes and name not in kept.report.boxes]
-    for name in single_names(obscured, kept.classes):
-        if class_named(name, list(map(str, outlined))) is not None and names_identifier(name):
-            log.warning(
-                "%s: %s has outlines instead of boxes, which may leave parts uncovered; label the clip again", name, kept.labels
-            )
-        elif kept.classes and class_named(name, kept.report.boxes) is not None and kept.may_skip_frames(kept.main_file):
-            log.warning("%s: the detector may have skipped frames when %s was made; label the clip again", name, kept.labels)
 
 
 def unknown_names(names: Sequence[str], known: Sequence[str]) -> list[str]:
@@ -168,22 +179,49 @@ def _within_cut(runs: Runs, source: FrameSource) -> Runs:
 def first_outlines(kept: KeptMaps, names: Sequence[str], obscured: Sequence[str] = (), labels: str | None = None) -> np.ndarray:
     """A picture, uint8 [h,w,3], of what some names would select, with rulers. Nothing is tracked.
 
+    The obscured objects are blurred in it.
+
     Args:
         labels: maps in place of those beside the clip; the names must then be their classes.
     """
     shown: Masks = {}
     absences = Absences()
-    for query in [] if labels else missing_objects(kept, names, obscured):
-        with _mistyped(query.name, kept.classes), absences.tolerate(query):
+    known = kept.known_classes(is_hiding=bool(obscured)) if labels is None else ()
+    queries = [] if labels else missing_objects(kept, names, obscured)
+    finders = [functools.partial(_mask_of_query, query, shown) for query in queries if query.is_obscured]
+    for query in queries:
+        with _mistyped(query.name, known), absences.tolerate(query):
             for index, masks in _first_masks(kept, query).items():
                 shown.setdefault(index, {}).update(masks)
     if (maps := labels or kept.labels) is not None:
         editor = open_editor(kept.clip, maps, frame_rate=kept.source.frame_rate)
         for name in single_names(names, editor.table.names):
-            if labels or not unknown_names([name], kept.classes):
+            if labels or not unknown_names([name], known):
                 _show_first(editor, name, shown)
+                if name in single_names(obscured, editor.table.names):
+                    finders.append(functools.partial(_mask_of_class, editor, name))
     absences.report(has_others=bool(shown))
-    return preview(kept.source, shown)
+
+    def hide(pixels: np.ndarray, index: int) -> np.ndarray:
+        mask = union((find(pixels, index) for find in finders), pixels.shape)
+        return obscured_pixels(pixels, mask, "blur", block_pixels(max((area.num_pixels for area in components(mask)), default=0)))
+
+    return preview(kept.source, shown, hide)
+
+
+def _mask_of_class(editor: Editor, name: str, _pixels: np.ndarray, index: int) -> np.ndarray:
+    return editor.hidden_mask(index, Selection.union([parse_object(name, editor, name)]))
+
+
+def _mask_of_query(query: Query, shown: Masks, pixels: np.ndarray, index: int) -> np.ndarray:
+    """Search a frame that is shown for the sake of another object."""
+    from vidgen.labeling.finding import outline_named
+
+    if query.name in shown.get(index, {}):
+        return shown[index][query.name]
+    with suppress(NotFoundError):
+        return outline_named(ArraySource([pixels], name=f"frame {index}"), [query]).get(0, {})[query.name]
+    return np.zeros(pixels.shape[:2], bool)
 
 
 def _first_masks(kept: KeptMaps, query: Query) -> Masks:
@@ -204,15 +242,15 @@ def _show_first(editor: Editor, name: str, shown: Masks) -> None:
             return
 
 
-def _label(source: FrameSource, query: Query, out: Path, search: Search) -> dict[str, object]:
+def _label(source: FrameSource, query: Query, out: Path, search: Search, *, has_picture: bool) -> dict[str, object]:
     from vidgen.labeling import clips, writing
 
     # There are no maps of this name, so whatever lies under the names of their companions was left by deleted ones.
     with durable.claim(
-        output_places(out, has_head=False, has_finds=True), inputs=source.paths, overwrite=not out.exists()
+        output_places(out, has_head=False, has_finds=has_picture), inputs=source.paths, overwrite=not out.exists()
     ) as claim:
         labeling = clips.learn(source, (), with_classes(None, ()), queries=[query], search=search)
-        return writing.save(labeling, out, has_head=False, claim=claim)
+        return writing.save(replace(labeling, has_picture=has_picture), out, has_head=False, claim=claim)
 
 
 @contextmanager

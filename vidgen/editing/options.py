@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from typing import Annotated, ClassVar
 
 from vidgen.system.tasks import Option, Task
@@ -53,6 +54,11 @@ def object_names(options: EditOptions, effects: EffectOptions) -> list[str]:
 def obscured_names(effects: EffectOptions) -> list[str]:
     """List the objects to blur or pixelate, as they were typed."""
     return _names((*effects.blur, *effects.pixelate))
+
+
+def with_objects(values: tuple[str, ...], rename: Callable[[str], str]) -> tuple[str, ...]:
+    """The values of an option, each with another name for its object."""
+    return tuple(rename(name) + text.removeprefix(name) for name, text in zip(_names(values), values, strict=True))
 
 
 def _names(values: tuple[str, ...]) -> list[str]:

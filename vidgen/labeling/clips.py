@@ -41,6 +41,7 @@ from vidgen.labeling.teacher import Teacher
 from vidgen.labeling.words import Query, parse_queries
 from vidgen.labeling.writing import LabeledFrame, overlay
 from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource, open_source
+from vidgen.media.label_reports import SEARCH_VERSION
 from vidgen.media.labels import LabelTable
 from vidgen.media.places import labels_beside
 from vidgen.models.weights import hub
@@ -75,6 +76,7 @@ class Labeling:
         lost: for the name of each object, the first and last index of each run of frames in which it is probably lost or out of
             view, among those labeled so far.
         finds: what was found by name.
+        has_picture: whether `picture` shows them. It has sharp frames of the clip.
     """
 
     source: FrameSource
@@ -91,6 +93,7 @@ class Labeling:
     tracked: TrackedObjects | None = None
     lost: dict[str, Runs] = field(default_factory=dict)
     finds: Finds | None = None
+    has_picture: bool = True
 
     def __iter__(self) -> Iterator[LabeledFrame]:
         """Label the clip, frame by frame.
@@ -125,7 +128,7 @@ class Labeling:
     @property
     def picture(self) -> np.ndarray | None:
         """Of what was found by name, uint8 [h,w,3]."""
-        return None if self.finds is None else self.finds.picture
+        return self.finds.picture if self.finds is not None and self.has_picture else None
 
     def values(self, classes: np.ndarray) -> np.ndarray:
         """Classes as their ids in label files, uint8 or uint16."""
@@ -196,7 +199,7 @@ class Labeling:
             for one in finds.detections
         ]
         overlooked = {name: runs_of(frames) for name, frames in finds.overlooked.items()}
-        return {"found": found, "overlooked": overlooked, "boxes": finds.boxes, "searched_jumps": True}
+        return {"found": found, "overlooked": overlooked, "boxes": finds.boxes, "search_version": SEARCH_VERSION}
 
 
 def label(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import itertools
 import math
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 
 import cv2
@@ -35,14 +35,19 @@ Masks = dict[int, dict[str, np.ndarray]]
 """By the index of a frame and the name of an object; bool [H,W]."""
 
 
-def preview(source: FrameSource, shown: Masks) -> np.ndarray:
-    """One picture, uint8 [h,w,3], of the first frames that have masks; without any, of the first frame."""
+def preview(source: FrameSource, shown: Masks, retouch: Callable[[np.ndarray, int], np.ndarray] | None = None) -> np.ndarray:
+    """One picture, uint8 [h,w,3], of the first frames that have masks; without any, of the first frame.
+
+    Args:
+        retouch: changes the pixels of the frame with an index, before anything is drawn on them.
+    """
     indices = sorted(shown)[:MAX_FRAMES] or [0]
     names = list(dict.fromkeys(name for masks in shown.values() for name in masks))
     colors = dict(zip(names, distinct_colors(3 * len(names))[::3], strict=True))  # every third one is bright
     tiles = []
     for index in indices:
-        image = _drawn(source.read(index, index + 1)[0].pixels, shown.get(index, {}), colors)
+        pixels = source.read(index, index + 1)[0].pixels
+        image = _drawn(retouch(pixels, index) if retouch else pixels, shown.get(index, {}), colors)
         tiles.append(_with_rulers(image, source.size, f"frame {frame_label(source, index)}"))
     num_columns = min(2, len(tiles))
     tiles += [np.full_like(tiles[0], _PAPER)] * (-len(tiles) % num_columns)

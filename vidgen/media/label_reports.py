@@ -8,7 +8,6 @@ from __future__ import annotations
 import functools
 import hashlib
 import json
-import logging
 from contextlib import suppress
 from pathlib import Path, PureWindowsPath
 from typing import Any
@@ -20,8 +19,8 @@ from vidgen.media import paths, video
 from vidgen.media.frames import FrameSource, open_source, sidecar_path
 from vidgen.system import durable
 
-log = logging.getLogger(__name__)
-
+SEARCH_VERSION = 1
+"""Rises when the search by name stops missing something. Maps of an earlier search are not trusted to hide anything."""
 _MAX_REPORT_BYTES = 1 << 24
 _COPY_SECONDS = 10
 """Files that were copied together differ in age by less."""
@@ -34,7 +33,7 @@ class LabelReport(pydantic.BaseModel):
         input: the name of their clip.
         found: the objects that were found by name.
         boxes: the classes whose masks are widened boxes.
-        searched_jumps: whether the detector also saw the frames that do not follow from their neighbors.
+        search_version: see `SEARCH_VERSION`.
         lost, overlooked: by class, the first and last frame of each range to check.
     """
 
@@ -43,7 +42,7 @@ class LabelReport(pydantic.BaseModel):
     head: str | None = None
     found: list[dict[str, Any]] = []
     boxes: list[str] = []
-    searched_jumps: bool = False
+    search_version: int = 0
     lost: dict[str, list[tuple[int, int]]] = {}
     overlooked: dict[str, list[tuple[int, int]]] = {}
 
@@ -83,7 +82,7 @@ def are_maps_of(maps: Path, location: Path, clip: FrameSource) -> bool:
     """Whether label maps belong to the clip in a file or folder. Without a fingerprint, names and dates have to tell.
 
     Raises:
-        InputError: nothing tells which of two clips they belong to.
+        InputError: nothing tells which of two clips they belong to, or whether the clip has changed since.
     """
     report = LabelReport.beside(maps)
     if report.clip_fingerprint is not None:
@@ -95,9 +94,14 @@ def are_maps_of(maps: Path, location: Path, clip: FrameSource) -> bool:
             f"{paths.display(maps)}: may be the label maps of {clip.name} or of {paths.display(twin)}",
             hint="rename the clip that they do not belong to",
         )
-    if clip.paths and maps.stat().st_mtime + _COPY_SECONDS < clip.paths[0].stat().st_mtime:
-        log.warning("%s is newer than %s; if the clip has changed, delete these label maps", clip.name, paths.display(maps))
-    return True
+    if all(file.stat().st_mtime <= maps.stat().st_mtime + _COPY_SECONDS for file in clip.paths):
+        return True
+    if report.is_cache:
+        return False
+    raise InputError(
+        f"{clip.name}: is newer than its label maps {paths.display(maps)}, which may show an earlier version of it",
+        hint="if they still fit, name them after the clip; otherwise delete them",
+    )
 
 
 def _twin(location: Path, clip: FrameSource) -> Path | None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import logging
 import os
 import time
@@ -15,8 +16,7 @@ import pydantic
 
 from vidgen.app.commands.answers import listed_runs, lost_lines, written_video
 from vidgen.app.commands.functions import call
-from vidgen.deprecation import deprecated
-from vidgen.editing.options import EditOptions, EffectOptions, object_names, obscured_names
+from vidgen.editing.options import EditOptions, EffectOptions, object_names, obscured_names, with_objects
 from vidgen.errors import ConfigError, InputError, printable
 from vidgen.labeling.runs import runs_of
 from vidgen.models.weights.devices import on_device
@@ -125,7 +125,7 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
             yield from unused_rate(self.clip)
             if self.model is None:
                 yield "without a `model`", ("seed", "precision")
-            if not (self.background or self._layers or any(getattr(self, name) for name in EditOptions.model_fields)):
+            if not (self.background or self._layers or self._rearranges):
                 yield "on `blur` and `pixelate`", ("feather", "no_shadows")
 
     def to_text(self, result: dict[str, Any]) -> str | None:
@@ -135,7 +135,9 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
         if (text := written_video(result)) is None:
             return None
         lines = [text, *(f"{name}: {result[name]}" for name in _LAYERS if name in result)]
-        lines += [f"{name}: shown in {report['picture']}" for name, report in result.get("labeled", {}).items()]
+        lines += [
+            f"{name}: shown in {report['picture']}" for name, report in result.get("labeled", {}).items() if "picture" in report
+        ]
         return "\n".join([*lines, *lost_lines(result)])
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
@@ -167,24 +169,22 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
             kept = KeptMaps(str(photo))
             return self.changed(clip=photo, out=out)._with_defaults(kept)._run(kept, keep_maps=False)
 
-        return edit_album(album, self.out or f"{result_beside(self.clip, '', '-edited')}/", edit_photo, overwrite=self.overwrite)
+        out = self.out or f"{result_beside(self.clip, '', '-edited')}/"
+        return edit_album(album, out, edit_photo, is_hiding=bool(obscured_names(self)), overwrite=self.overwrite)
 
     def _with_defaults(self, kept: KeptMaps) -> Edit:
-        """Put people in front of a new background, unless label maps have subjects. Without edits, list even cached classes."""
+        """Complete what is named. A cache never decides it, but without edits even its classes are listed."""
+        from vidgen.editing.naming import whole_name
+
         if self.labels is not None:
             return self
-        if self.background and not self.select and not kept.has_subjects:
-            return self.changed(select=(_DEFAULT_SUBJECTS,))
-        if self._layers and not (self.select or object_names(self, self)) and (name := kept.first_cached_object):
-            # This would be an error without the cache, but scripts for 0.2 rely on it.
-            log.warning(
-                "no object is named, so the matte, cutout or plate is made for %r from an earlier edit; name it with --select",
-                name,
-            )
-            return self.changed(select=(name,))
         if kept.report.is_cache and not any(getattr(self, name) for name in _FOR_OBJECTS):
             return self.changed(labels=kept.matching(kept.main_file))
-        return self
+        whole = functools.partial(whole_name, kept)
+        changes = {style: with_objects(values, whole) for style in ("blur", "pixelate") if (values := getattr(self, style))}
+        if self.background and not self.select and not kept.has_subjects:
+            changes["select"] = (_DEFAULT_SUBJECTS,)
+        return self.changed(**changes)
 
     def _run(self, kept: KeptMaps, *, keep_maps: bool = True) -> dict[str, Any]:
         from vidgen.editing import naming
@@ -210,6 +210,10 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
     def _layers(self) -> dict[str, str]:
         return {name: path for name in _LAYERS if (path := getattr(self, name)) is not None}
 
+    @property
+    def _rearranges(self) -> bool:
+        return any(getattr(self, name) for name in EditOptions.model_fields)
+
     def _check_options(self) -> None:
         if name := next((name for name in self.stored() if name in _Former.model_fields and name != "instances"), None):
             raise ConfigError(f"`{name}` has no effect on a clip")
@@ -217,10 +221,6 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
             raise ConfigError(f"`{'paint' if self.paint else 'set_class'}`: repainting needs a trained `model`")
         if self.select and not (self._layers or self.background or self.preview):
             raise ConfigError("`select`: only chooses the objects of `matte`, `cutout`, `plate` and `background`")
-        if (self.blur or self.pixelate) and (layers := [path for path in (self.cutout, self.plate) if path]):
-            log.warning(
-                "%s: nothing is blurred or pixelated in a cutout or clean plate, only in the edited video", ", ".join(layers)
-            )
 
     def _prepare_search(self, kept: KeptMaps, names: Sequence[str]) -> None:
         """Tracking takes minutes, so whatever would fail after it fails now."""
@@ -230,7 +230,13 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
         from vidgen.media.frames import check_alpha, files_read, output_place
         from vidgen.media.results import check_keep
 
-        needs_search = not all(map(kept.cached, naming.missing_objects(kept, names, obscured_names(self))))
+        queries = naming.missing_objects(kept, names, obscured_names(self))
+        if (self.paint or self.set_class) and (hidden := [query.name for query in queries if query.is_obscured]):
+            raise ConfigError(
+                f"{hidden[0]}: cannot be hidden in what the `model` draws, since it is no class of the label maps",
+                hint="repaint first, and blur the result with a second command",
+            )
+        needs_search = not all(map(kept.cached, queries))
         if names and (needs_search or kept.labels is None):
             check_syntax(self, self, kept.source)
         if not needs_search:
@@ -255,7 +261,8 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
         edit = self._edit(editor)
         if edit is None:
             return {"classes": editor.class_shares()}
-        changes_video = bool(object_names(self, self) or self.paint or self.background)
+        only_layers = self._layers and self.out is None  # what is obscured in them is no reason for another video
+        changes_video = self._rearranges or self.background or (edit.obscured and not only_layers)
         out = (self.out or result_beside(self.clip, self._suffix(editor.scene.num_frames), "-edited")) if changes_video else None
         inputs = files_read(self.background) if self.background else ()
         editor.write(edit, out, quality=self.quality, keep=self.keep, overwrite=self.overwrite, inputs=inputs, **self._layers)
@@ -355,7 +362,7 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
         for name in given:
             if name == "model" or not {name, f"{name}_"} & kind.model_fields.keys():
                 raise ConfigError(f"`{name}` has no effect here: 'vidgen {verb}' has no such option.")
-        deprecated(f"edit {'IMAGE EDITED' if is_image else 'MODEL LABELS'}", verb)
+        log.info("running 'vidgen %s', which does this edit", verb)
         if is_image:
             return EditImage(image=first, edited=Path(self.labels), **given)
         return EditLabels(model=first, labels=self.labels, **given)

@@ -21,7 +21,7 @@ from vidgen.animation.cinemagraph.regions import RegionKind
 from vidgen.animation.cinemagraph.steering import Steering
 from vidgen.animation.cinemagraph.surfaces import fitted_surface
 from vidgen.animation.images import resize_mask
-from vidgen.errors import ConfigError
+from vidgen.errors import ConfigError, InputError
 from vidgen.media.imaging.masks import Component
 
 ROWS, COLUMNS = np.indices(SIZE, np.float32)
@@ -187,3 +187,11 @@ def test_the_estimate_agrees_with_a_stereo_camera_and_a_wall_is_flat(real_weight
     is_known = np.isfinite(truth)
     assert np.corrcoef(PhotoContents(photo).disparity[is_known], truth[is_known])[0, 1] > 0.7
     assert not PhotoContents(np.dstack([skimage.data.page()] * 3)).disparity.any()
+
+
+def test_a_depth_map_that_is_upside_down_is_refused():
+    sky = 0.3 * SIZE[0] > ROWS
+    upright = np.where(sky, 0, ROWS)
+    assert read_disparity(upright, SIZE, lambda: (sky, ~sky))[-1].min() == 1
+    with pytest.raises(InputError, match="upside down"):
+        read_disparity(upright[::-1], SIZE, lambda: (sky, ~sky))

@@ -61,7 +61,8 @@ def read_disparity(
         find_sky_and_ground: gives two masks of that size, which tell which end is near. Otherwise, near is bright.
 
     Raises:
-        InputError: it cannot be read, has unknown colors or another shape, or is of one level other than black, which means flat.
+        InputError: it cannot be read, has unknown colors or another shape, is upside down, or is of one level other than
+            black, which means flat.
     """
     name = "`depth`" if isinstance(source, np.ndarray) else paths.display(source)
     pixels = depth.read_map(source if isinstance(source, np.ndarray) else Path(source))
@@ -81,7 +82,10 @@ def read_disparity(
     masks = find_sky_and_ground() if find_sky_and_ground else [np.zeros(size, bool)] * 2
     sky, ground = (resize_labels(mask, values.shape) for mask in masks)
     if depth.seems_upside_down(values, sky):
-        log.warning("%s: seems to be upside down, as happens if only the photo has an EXIF rotation; if so, turn it", name)
+        raise InputError(
+            f"{name}: is upside down, as happens if only the photo has an EXIF rotation",
+            hint="turn or flip the depth map, so that its sky lies where that of the photo does",
+        )
     if coloring in (depth.CARLA, depth.CARLA_BGR) or depth.grows_with_distance(values, sky, ground):
         log.info("%s: distant areas are brighter, so it is read as distance, not as disparity", name)
         values = _invert_distance(np.where(sky & (values == 0), values.max(), values))

@@ -631,6 +631,7 @@ def _write_openvino(draft: Path, card: GraphCard, path: Path) -> Exported:
     place = draft.with_suffix(".xml")
     openvino.save_model(model, str(place), compress_to_fp16=False)
     weights = path.with_suffix(".bin")
-    durable.write_bytes(weights, place.with_suffix(".bin").read_bytes())
-    durable.write_bytes(path, place.read_bytes())
+    with durable.together():
+        durable.write_bytes(weights, place.with_suffix(".bin").read_bytes())
+        durable.write_bytes(path, place.read_bytes())
     return Exported(card, {"graph": path, "weights": weights})

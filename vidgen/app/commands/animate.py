@@ -286,8 +286,6 @@ class Animate(Shaped, OneImage, ClipTask):
         regions = animation.regions if motion is None else motion.regions
         if self.save_mask is not None and regions is None:
             raise ConfigError(f"`save_mask`: all of {self.clip} is animated, so there is no mask", hint="leave it out")
-        if self.save_depth is not None:
-            self._write_depth(self.save_depth, animation)
         values: dict[str, Any] = {"frames": 0}
 
         def write_frames(write: Callable[[np.ndarray], None]) -> Iterator[np.ndarray]:
@@ -306,13 +304,16 @@ class Animate(Shaped, OneImage, ClipTask):
             if meter is not None:
                 values["scores"] = stated(meter.scores())
 
-        with open_writer(animation, self.output, quality=self.quality, claim=claim) as write:
-            gap = loop_gap(write_frames(write))
+        with durable.together():
+            if self.save_depth is not None:
+                self._write_depth(self.save_depth, animation)
+            if self.save_mask is not None and regions is not None:
+                size = open_source(self.clip, allow_truncated=self.allow_truncated).size
+                images.write_png(self.save_mask, to_colors(resize_regions(regions, size)))
+            with open_writer(animation, self.output, quality=self.quality, claim=claim) as write:
+                gap = loop_gap(write_frames(write))
         if self.loop or regions is not None:
             values["loop_gap"] = round(gap, 3)
-        if self.save_mask is not None and regions is not None:
-            size = open_source(self.clip, allow_truncated=self.allow_truncated).size
-            images.write_png(self.save_mask, to_colors(resize_regions(regions, size)))
         if motion is not None:
             camera = "none" if motion.camera is None else motion.camera.path
             values.update(method="flow", camera=camera, description=motion.description)

@@ -135,6 +135,10 @@ class Condition(Cut, ClipTask):
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Draw the condition of a clip."""
+        with durable.together():
+            return self._write(claim)
+
+    def _write(self, claim: durable.Claim) -> dict[str, Any]:
         from vidgen.labeling.conditions import open_condition, output_names
         from vidgen.media.frames import folder_rate, open_source, sidecar_path, sink_like
         from vidgen.media.keypoints import OPENPOSE_SUFFIX, openpose_json

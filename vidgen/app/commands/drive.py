@@ -144,12 +144,13 @@ class GenerateDrive(Task):
         generated = Drive(self.seed, size=rows_and_columns(self.size), **self._drive_fields())
         frames = generated.frames(num_frames)
         opened = partial(open_sink, time_base=1 / rate, frame_rate=rate, kind="labels", overwrite=self.overwrite, claim=claim)
-        with opened(self.out) as labels, opened(self._instances()) as instances:
-            for number, frame in enumerate(progress.follow(frames, "driving", num_frames)):
-                labels.write(TABLE.colorize(frame.labels), number)
-                instances.write(frame.instances, number)
-        durable.write_json(table_path(self.out), TABLE.by_color.to_dict())
-        write_scene(generated, self.out.expanduser(), self._instances().expanduser())
+        with durable.together():
+            with opened(self.out) as labels, opened(self._instances()) as instances:
+                for number, frame in enumerate(progress.follow(frames, "driving", num_frames)):
+                    labels.write(TABLE.colorize(frame.labels), number)
+                    instances.write(frame.instances, number)
+            durable.write_json(table_path(self.out), TABLE.by_color.to_dict())
+            write_scene(generated, self.out.expanduser(), self._instances().expanduser())
         return {
             "labels": str(self.out),
             "instances": str(self._instances()),

@@ -112,8 +112,9 @@ class Keyframes(Cut, Compute, ClipTask):
         is_correction = self.method == "correction" or (self.method == "auto" and correction.keeps_detail(source, keys))
         with (self._corrected if is_correction else self._painted)(source, keys, cuts) as (model, frames):
             frames = progress.follow(frames, f"painting {source.name}", source.count())
-            write_edited(source, frames, self.output, keep=self.keep, quality=self.quality, claim=claim)
-            durable.write_bytes(look, model.read_bytes())
+            with durable.together():
+                write_edited(source, frames, self.output, keep=self.keep, quality=self.quality, claim=claim)
+                durable.write_bytes(look, model.read_bytes())
         return {
             "output": self.output,
             "model": str(look),

@@ -137,9 +137,10 @@ class ImportModel(Weights):
             width, height = (int(side) for side in self.size.split("x")) if self.size else (0, 0)
             size = (height, width) if self.size else None
             made = published.import_weights(self.from_, others, labels=self.label_table, size=size, foreground=self.foreground)
-        for styles in found:
-            styles.write(self._styles)
-        write_shared(self.out, made, with_frames=True)  # a conversion keeps what the published files hold
+        with durable.together():
+            for styles in found:
+                styles.write(self._styles)
+            write_shared(self.out, made, with_frames=True)  # a conversion keeps what the published files hold
         return info(self.out)
 
 

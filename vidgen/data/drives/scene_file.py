@@ -60,7 +60,7 @@ class SceneFile:
 
 def write_scene(drive: Drive, labels: Path, instances: Path) -> None:
     """Write the scene file of the maps that have just been saved as videos or folders."""
-    hashes = {"labels_sha256": _hash_of(labels), "instances_sha256": _hash_of(instances)}
+    hashes = {"labels_sha256": _hash_of(durable.staged(labels)), "instances_sha256": _hash_of(durable.staged(instances))}
     durable.write_json(scene_path(labels), {"format": FORMAT, "version": VERSION, "drive": asdict(drive), **hashes})
 
 

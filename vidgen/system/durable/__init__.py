@@ -71,6 +71,7 @@ __all__ = [
     "replacing",
     "replacing_output",
     "scratch_folder",
+    "staged",
     "sweep",
     "together",
     "write_bytes",
@@ -393,7 +394,7 @@ def _hand_in(finished: _Finished, held: ExitStack) -> None:
 def together() -> Iterator[None]:
     """What this thread writes within the context appears at its end: all of it, or after an error or an interrupt, none.
 
-    Until then it cannot be read. Only a kill during the last renames leaves some outputs old and some new.
+    Until then it can only be read through `staged`. Only a kill during the last renames leaves some outputs old and some new.
 
     Raises:
         OutputError: an operation failed.
@@ -409,6 +410,13 @@ def together() -> Iterator[None]:
         finally:
             _waiting.reset(token)
         _publish_all(finished)
+
+
+def staged(path: Path) -> Path:
+    """Return where the file or folder that was last written for a path can be read, also within `together`."""
+    waiting = _waiting.get()
+    finished = (item for item in reversed(waiting[0] if waiting else ()) if os.path.realpath(item.path) == os.path.realpath(path))
+    return next((item.temporary for item in finished), path)
 
 
 def _publish_all(finished: Sequence[_Finished]) -> None:

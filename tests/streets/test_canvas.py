@@ -40,7 +40,7 @@ from vidgen.streets.drawing.scenery import soften_skyline
 from vidgen.streets.library import town
 from vidgen.streets.library.library_file import Photo
 from vidgen.streets.lighting.daylight import DAYLIGHTS
-from vidgen.streets.planning.world.sight import trunks_in
+from vidgen.streets.planning.world.legend import trunks_in
 from vidgen.streets.textures import Texture, tiled
 from vidgen.types import DaylightName
 

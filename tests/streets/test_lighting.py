@@ -20,7 +20,7 @@ from vidgen.streets.lighting.ground import Ground
 from vidgen.streets.lighting.landmarks import Landmarks
 from vidgen.streets.planning.plan import Vehicle
 from vidgen.streets.planning.planner import Planner
-from vidgen.streets.planning.world.sight import Legend
+from vidgen.streets.planning.world.legend import Legend
 from vidgen.streets.planning.world.survey import Survey
 from vidgen.streets.textures import Texture
 

@@ -31,8 +31,8 @@ from vidgen.streets.planning.planner import Planner
 from vidgen.streets.planning.world.course import course_of
 from vidgen.streets.planning.world.curbs import Curb
 from vidgen.streets.planning.world.fronts import cheapest_path
+from vidgen.streets.planning.world.legend import Legend, trunks_in
 from vidgen.streets.planning.world.plates import plates_of
-from vidgen.streets.planning.world.sight import Legend, trunks_in
 from vidgen.streets.planning.world.skyline import Skyline, with_steady_skyline
 from vidgen.streets.planning.world.stretches import pave
 from vidgen.streets.planning.world.survey import Survey

@@ -13,7 +13,7 @@ from vidgen.media.imaging.masks import Component, overlap
 from vidgen.media.label_roles import Role, is_kind_of, where_class, where_role
 from vidgen.streets.drawing.geometry import MAX_DISTANCE_M, SceneryGeometry
 from vidgen.streets.planning.plan import Figure, Plan
-from vidgen.streets.planning.world.sight import Legend
+from vidgen.streets.planning.world.legend import Legend
 from vidgen.streets.planning.world.view import above
 
 STRIDE = 3

@@ -15,7 +15,7 @@ from vidgen.media.imaging.areas import box_of
 from vidgen.media.label_roles import Role, where_class, where_role
 from vidgen.streets.drawing.layers import Window
 from vidgen.streets.planning.plan import Plan
-from vidgen.streets.planning.world.sight import Legend
+from vidgen.streets.planning.world.legend import Legend
 from vidgen.streets.planning.world.stretches import Stretch
 from vidgen.streets.planning.world.survey import World
 from vidgen.streets.planning.world.view import FAR_M

@@ -31,7 +31,7 @@ from vidgen.streets.lighting.scene import ramp
 from vidgen.streets.lighting.steadying import SteadyDepth, continued_log_depth
 from vidgen.streets.planning.hood import Hood
 from vidgen.streets.planning.plan import Plan
-from vidgen.streets.planning.world.sight import Legend
+from vidgen.streets.planning.world.legend import Legend
 
 _MAP_WIDTH_PX = 512
 _MASK_MEMORY_S = 0.12

@@ -17,7 +17,7 @@ from vidgen.streets.library.library_file import LibraryFile
 from vidgen.streets.library.rectification import Piece, pieces_in, rectify
 from vidgen.streets.library.shading import shaded_house, shaded_leaves
 from vidgen.streets.planning.world.fronts import HOUSES, PLANTS
-from vidgen.streets.planning.world.sight import Legend
+from vidgen.streets.planning.world.legend import Legend
 from vidgen.streets.planning.world.walls import Wall
 from vidgen.streets.textures import Texture, seamless
 

@@ -19,7 +19,7 @@ from vidgen.media.label_roles import NO_CLASS, OBJECTS, Role, is_kind_of, roles_
 from vidgen.streets.library.catalog import Catalog
 from vidgen.streets.library.index import LAYOUT_CELLS, LAYOUT_EXTENT, NO_PHOTO, ObjectIndex, PhotoIndex
 from vidgen.streets.library.library_file import LibraryFile, Photo
-from vidgen.streets.planning.world.sight import Legend
+from vidgen.streets.planning.world.legend import Legend
 
 _MIN_LABELED_SHARE = 2 / 3
 _MIN_SHOWN_SHARE = 0.01

@@ -17,7 +17,7 @@ from vidgen.media.label_roles import classes_in
 from vidgen.streets.library import town
 from vidgen.streets.library.library_file import Photo
 from vidgen.streets.planning.world.fronts import HOUSES, PLANTS
-from vidgen.streets.planning.world.sight import Legend
+from vidgen.streets.planning.world.legend import Legend
 from vidgen.streets.planning.world.view import View
 from vidgen.streets.planning.world.walls import LOT_M, Panel, Walls
 from vidgen.streets.textures import tiled

@@ -1,6 +1,6 @@
 """Makes a `Plan` for each label map, from those before it and a bounded number after it.
 
-    label map -> hood, egomotion, road, detection -> calibration -> tracker, figures, sight    as each map arrives
+    label map -> hood, egomotion, road, detection -> calibration -> tracker, figures, legend   as each map arrives
                                        bodies, trajectory, key frames, gaits, world -> Plan    once the look-ahead is full
 
 Without a look-ahead both happen at once, by the same code. Nothing is carried across a cut.
@@ -31,7 +31,7 @@ from vidgen.streets.planning.plan import Plan, Shape
 from vidgen.streets.planning.road import Road
 from vidgen.streets.planning.track import Viewpoint
 from vidgen.streets.planning.traffic import Traffic
-from vidgen.streets.planning.world.sight import Legend, Sight
+from vidgen.streets.planning.world.legend import Legend, Observation
 from vidgen.streets.planning.world.skyline import Skyline
 from vidgen.streets.planning.world.survey import SPEED_LEAD_S, Survey
 
@@ -52,7 +52,7 @@ class _Frame:
     figures: list[FigureDetection]
     found: PackedDetections
     road_x: float
-    sight: Sight
+    observation: Observation
     depth_m: np.ndarray | None
 
 
@@ -111,10 +111,10 @@ class Planner:
             where_class(found.labels, self._is_asphalt), where_class(found.labels, self._is_object), geometry.camera.horizon
         )
         figures = self._figure_detector.detect(geometry.labels, geometry.roles, instances)
-        sight = self._legend.read(geometry)
+        observation = self._legend.read(geometry)
         road_x = shot.road.vanishing_x
         shot.calibration.add(found, road_x, geometry.camera.horizon, geometry.camera.rotation.pitch)
-        shot.frames.append(_Frame(PackedGeometry(geometry), figures, PackedDetections(found), road_x, sight, depth_m))
+        shot.frames.append(_Frame(PackedGeometry(geometry), figures, PackedDetections(found), road_x, observation, depth_m))
         return self._next_plan() if self._num_waiting > self._look_ahead else None
 
     def finish(self) -> Iterator[Plan]:
@@ -169,7 +169,7 @@ class _Shot:
         for frame in itertools.islice(self.frames, len(self._viewpoints), None):
             self._viewpoints.append(self._next_viewpoint(frame))
             self._traffic.observe(frame.found.unpack(), self._viewpoints[-1], self.road.suggests_left_hand_traffic)
-            self._survey.observe(frame.sight, self._viewpoints[-1].pinhole, self._viewpoints[-1].road_heading)
+            self._survey.observe(frame.observation, self._viewpoints[-1].pinhole, self._viewpoints[-1].road_heading)
             self._crowd.observe(frame.figures, self._viewpoints[-1])
         vehicles = self._traffic.plan(self._viewpoints[0])
         speeds = [frame.geometry.camera.speed for frame in self.frames]

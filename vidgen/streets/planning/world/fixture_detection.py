@@ -19,7 +19,7 @@ _MIN_PART = 0.2
 
 
 @dataclass(frozen=True)
-class Sighting:
+class FixtureDetection:
     """An area of a label map.
 
     Attributes:
@@ -37,7 +37,7 @@ class Sighting:
     size: tuple[int, ...]
 
     @classmethod
-    def of(cls, label: int, area: Component, ground: np.ndarray, *, is_post: bool) -> Sighting:
+    def of(cls, label: int, area: Component, ground: np.ndarray, *, is_post: bool) -> FixtureDetection:
         """Measure an area, given the mask of the ground."""
         width = ground.shape[1]
         left, _, _, bottom = area.box
@@ -56,7 +56,7 @@ class Sighting:
         width, height = size_of(self.box) + 2 / self.size[1]
         return float(np.log(width / height))
 
-    def divide(self, boxes: np.ndarray) -> list[Sighting]:
+    def divide(self, boxes: np.ndarray) -> list[FixtureDetection]:
         """Share it among the known signs [N,4] that have come to touch in it."""
         middles, sizes = middle_of(boxes.T).T, size_of(boxes.T).T
         is_part = ((middles > self.box[:2]) & (middles < self.box[2:])).all(axis=1) & (box_overlaps(self.box, boxes)[0] > _MIN_PART)
@@ -68,17 +68,17 @@ class Sighting:
         return [replace(self, area=area, box=_box_of(area, self.size[1])) for area in shift(parts, self.area.box)]
 
 
-def regroup(sightings: Sequence[Sighting], boxes: np.ndarray) -> list[Sighting]:
+def regroup(detections: Sequence[FixtureDetection], boxes: np.ndarray) -> list[FixtureDetection]:
     """Make one area of each known sign [N,4], whether its labels have come apart or have come to touch those of another."""
-    pieces: dict[int, list[Sighting]] = {}
-    for number, part in enumerate(part for sighting in sightings for part in sighting.divide(boxes)):
+    pieces: dict[int, list[FixtureDetection]] = {}
+    for number, part in enumerate(part for detection in detections for part in detection.divide(boxes)):
         is_inside = ((middle_of(part.box) > boxes[:, :2]) & (middle_of(part.box) < boxes[:, 2:])).all(axis=1)
         owner = int(np.argmax(is_inside * box_overlaps(part.box, boxes)[0])) if is_inside.any() else len(boxes) + number
         pieces.setdefault(owner, []).append(part)
     return [_joined(parts) for parts in pieces.values()]
 
 
-def _joined(parts: list[Sighting]) -> Sighting:
+def _joined(parts: list[FixtureDetection]) -> FixtureDetection:
     first = max(parts, key=lambda part: part.area.num_pixels)
     if len(parts) == 1:
         return first

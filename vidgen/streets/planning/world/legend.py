@@ -15,9 +15,9 @@ from vidgen.media.geometry.instances import sparse_components
 from vidgen.media.imaging.masks import Component, nearest_filled
 from vidgen.media.label_roles import OBJECTS, Role, classes_in, is_kind_of, roles_of, where_class, where_role
 from vidgen.streets.planning.detection import MAX_WIDTH_PX
+from vidgen.streets.planning.world.fixture_detection import FixtureDetection
 from vidgen.streets.planning.world.fronts import BARRIERS, HOUSES, PLANTS, Build
 from vidgen.streets.planning.world.profiles import NUM_COLUMNS, Profile
-from vidgen.streets.planning.world.sightings import Sighting
 from vidgen.types import SurfaceKind
 
 _MIN_FIXTURE = 0.003
@@ -28,7 +28,7 @@ _TRUNK = 0.028
 
 
 @dataclass(frozen=True)
-class Sight:
+class Observation:
     """A label map that waits in the look-ahead.
 
     Attributes:
@@ -40,7 +40,7 @@ class Sight:
     width_px: int
     scenery: np.ndarray
     profiles: dict[int, Profile]
-    fixtures: list[Sighting]
+    fixtures: list[FixtureDetection]
     has_paint: bool
 
 
@@ -76,7 +76,7 @@ class Legend:
         """Measure a class of a label map."""
         return Profile.of(labels, self.roles, label, is_in_front=self.build_of(label) != HOUSES)
 
-    def read(self, frame: Geometry) -> Sight:
+    def read(self, frame: Geometry) -> Observation:
         """Take from a frame what the map needs."""
         width, classes = frame.labels.shape[1], classes_in(frame.labels)
         ground = where_role(frame.roles, Role.GROUND)
@@ -91,11 +91,13 @@ class Legend:
                     hidden[trunk.window] |= trunk.mask
                     areas.append((label, trunk))
         largest = sorted(areas, key=lambda pair: -pair[1].mask.size)[:_MAX_FIXTURES]
-        fixtures = [Sighting.of(label, area, ground, is_post=bool(self.roles[label] != Role.SIGN)) for label, area in largest]
+        fixtures = [
+            FixtureDetection.of(label, area, ground, is_post=bool(self.roles[label] != Role.SIGN)) for label, area in largest
+        ]
         profiles = {
             label: _with_depth(self.profile(frame.labels, label), label, frame) for label in classes if self.build_of(label)
         }
-        return Sight(
+        return Observation(
             frame.camera, width, self._behind(frame.labels, hidden), profiles, fixtures, bool(self.is_paint[classes].any())
         )
 

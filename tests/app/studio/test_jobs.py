@@ -299,7 +299,7 @@ def test_a_cutout_hides_what_the_edits_hide(client: Client, folder: Path) -> Non
     project = tracked(client, folder)
     layer = {"layer": "cutout", "objects": [{"classes": [1]}]}
     sharp = finish(client, project.name, "layer", layer)["reels"][-1]
-    project.edits.write_text('{"objects": [{"classes": [1], "effect": "blur"}]}')
+    (project / "edits.json").write_text('{"objects": [{"classes": [1], "effect": "blur"}]}')
     hidden = finish(client, project.name, "layer", layer)["reels"][-1]
     assert not np.array_equal(*(frames_of(Path(reel["download"]))[0][labels(0) == 1] for reel in (sharp, hidden)))
     assert not list(project.glob("*-edited*"))

@@ -53,7 +53,7 @@ def test_a_folder_is_read_in_natural_order_without_what_are_no_images(tmp_path):
     source = frames.open_source(tmp_path)
     assert grays(source) == [0, 1, 2]
     assert (source.num_frames, source.frame_rate, source.time_base) == (3, 25, Fraction(1, 25))
-    assert [frame.pts for frame in source] == [0, 1, 2]
+    assert [frame.pts for frame in source] == [0, 1, 9]
     assert [Path(frame.name).name for frame in source] == ["frame1.png", "frame2.png", "frame10.png"]
     assert grays(frames.open_source(tmp_path, frame_rate=Fraction(15))) == [0, 1, 2]
     assert frames.open_source(tmp_path, frame_rate=Fraction(15)).time_base == Fraction(1, 15)
@@ -80,9 +80,9 @@ def test_numbered_stills_may_have_gaps(darkening, tmp_path, caplog):
         ("[2:4]", None, None, [2, 3]),
         ("[4:]", None, None, [4, 5]),
         ("[:1]", None, None, [0]),
-        ("[0.08s:0.16s]", None, None, [2, 3]),
+        ("[0.08s:0.36s]", None, None, [2, 3]),
         ("", "2f", "4f", [2, 3]),
-        ("", "0.08", "0.16", [2, 3]),
+        ("", "0.08", "0.16", [2]),
         ("[1:5]", "3f", None, [3, 4]),
         ("/f*.png", None, None, [0, 1, 2, 3, 4, 5]),
         ("/f*.png[1:3]", None, None, [1, 2]),
@@ -192,7 +192,7 @@ def test_a_video_from_standard_input_is_kept_in_a_file_that_goes_with_the_source
         ("mixed", "holds no frames, but 1 clip"),
         ("videos", "holds no frames, but 2 clips"),
         ("videos/*.mp4", "matches 2 files"),
-        ("notes.txt", "damaged or not a readable video"),
+        ("notes.txt", "not a readable video"),
     ],
 )
 def test_what_cannot_be_read_is_refused_with_the_reason(tmp_path, monkeypatch, where, message):
@@ -485,7 +485,7 @@ def test_equal_transparent_frames_keep_their_opacity(suffix, tmp_path):
     ("name", "message", "hint"),
     [
         ("IMG_1.HEIC", "HEIC images are not supported", "PNG or JPEG"),
-        ("a.rm", "RM videos are not supported", ".mp4 or .mkv"),
+        ("a.braw", "BRAW videos are not supported", ".mp4 or .mkv"),
     ],
 )
 def test_files_of_other_kinds_are_called_by_their_kind(tmp_path, name, message, hint):

@@ -23,7 +23,7 @@ import pytest
 
 from tests import media_clips
 from vidgen.errors import DamagedVideoError, InputError, OutputError, VidgenError
-from vidgen.media import frames, integrity
+from vidgen.media import frames
 from vidgen.system import cpus
 from vidgen.system.threads import prefetch
 
@@ -175,12 +175,11 @@ def test_the_frames_before_the_damage_are_used_on_demand_and_the_damage_is_told(
     content = path.read_bytes()
     for sixteenth in range(9, 16):
         path.write_bytes(content[: len(content) * sixteenth // 16 - 7])
-        with pytest.raises(DamagedVideoError, match="bytes are missing at the end"):
+        with pytest.raises(DamagedVideoError, match="truncated"):
             frames.open_source(path)
         source = frames.open_source(path, allow_truncated=True)
-        assert source.damage is None
         found = [frame.pixels for frame in source]
-        assert 2 < len(found) < 40
+        assert 2 < len(found) == source.count() < 40
         assert np.array_equal(np.stack(found), whole[: len(found)])
         assert source.damage is not None
         assert path.name in source.damage
@@ -197,15 +196,11 @@ def test_a_clip_without_one_good_frame_is_an_error_even_then(tmp_path):
         list(frames.open_source(path, allow_truncated=True))
 
 
-def test_whole_files_lack_no_bytes(tmp_path):
-    for name, options in CLIPS.items():
-        path = media_clips.write_clip(tmp_path / name, media_clips.smooth_frames(3), **options)
-        assert integrity.missing_bytes(path) == 0
-        content = path.read_bytes()
-        path.write_bytes(content[:-1])
-        assert integrity.missing_bytes(path) == 1
-        path.write_bytes(content + b"\0" * 100)
-        assert integrity.missing_bytes(path) == 0
+@pytest.mark.parametrize("name", CLIPS)
+def test_bytes_after_the_end_are_no_damage(tmp_path, name):
+    path = media_clips.write_clip(tmp_path / name, media_clips.smooth_frames(3), **CLIPS[name])
+    path.write_bytes(path.read_bytes() + bytes(100))
+    assert len(list(frames.open_source(path))) == 3
 
 
 # Files that name other files and addresses
@@ -367,7 +362,7 @@ def test_memory_does_not_grow_with_the_length_of_a_video(tmp_path, num_frames):
 def test_sources_leave_no_threads_and_no_files_open(tmp_path):
     path = media_clips.write_clip(tmp_path / "a.mp4", media_clips.smooth_frames(8), with_sound=True)
     broken = tmp_path / "broken.mp4"
-    broken.write_bytes(path.read_bytes()[:-100])
+    broken.write_bytes(path.read_bytes()[:1000])
     source = frames.open_source(path)
     before = resources()
     for index in range(300):
@@ -567,28 +562,69 @@ def test_what_phones_and_cameras_add_to_a_file_is_no_damage(tmp_path, caplog, ch
     assert caplog.messages == []
 
 
-def test_a_frame_that_cannot_be_decoded_repeats_the_one_before_and_is_told_once(tmp_path, caplog):
+def test_a_frame_that_cannot_be_decoded_is_refused_or_on_demand_repeats_the_one_before(tmp_path, caplog):
     path = media_clips.write_clip(tmp_path / "a.mov", media_clips.smooth_frames(20), codec="mjpeg", pixel_format="yuvj420p")
     whole = [frame.pixels for frame in frames.open_source(path)]
     with av.open(str(path)) as container:
         place, size = next((packet.pos, packet.size) for index, packet in enumerate(container.demux(video=0)) if index == 7)
     content = path.read_bytes()
     path.write_bytes(content[:place] + bytes(size) + content[place + size :])
-    source = frames.open_source(path)
+    for read in (list, lambda source: source.check(), lambda source: source.read(5, 9)):
+        with pytest.raises(DamagedVideoError, match=r"a\.mov: damaged after 0\.24 s"):
+            read(frames.open_source(path))
+    assert [len(list(frames.open_source(f"{path}{cut}"))) for cut in ("[:7]", "[8:]")] == [7, 12]
+    source = frames.open_source(path, allow_truncated=True)
     for found in (list(source), list(source), source.read(0, 20)):
         assert [frame.pts for frame in found] == [512 * index for index in range(20)]
         expected = [whole[6 if index == 7 else index] for index in range(20)]
         assert all(np.array_equal(frame.pixels, pixels) for frame, pixels in zip(found, expected, strict=True))
-    assert caplog.messages == [source.damage]
-    assert "a.mov: is damaged in 1 place; frames that cannot be decoded repeat the previous one" in source.damage
+    assert caplog.messages == [f"{source.damage}; the frames that can be decoded are used"]
 
 
-def test_gif_blocks_that_end_without_a_trailer_are_damage(tmp_path):
+@pytest.mark.parametrize(
+    ("name", "codec"),
+    [("a.mp4", "libx264"), ("a.mkv", "libx264"), ("a.ts", "libx264"), ("a.webm", "libvpx-vp9"), ("a.avi", "mpeg4")],
+)
+def test_a_stretch_of_zeros_is_refused(tmp_path, name, codec):
+    path = media_clips.write_clip(tmp_path / name, media_clips.smooth_frames(40), codec=codec, codec_options={"g": "10"})
+    content = bytearray(path.read_bytes())
+    content[len(content) // 2 : len(content) * 2 // 3] = bytes(len(content) * 2 // 3 - len(content) // 2)
+    path.write_bytes(content)
+    with pytest.raises(DamagedVideoError):
+        frames.open_source(path).check()
+    accepted = frames.open_source(path, allow_truncated=True)
+    assert len(list(accepted)) == accepted.count()
+
+
+def test_a_recording_that_begins_between_keyframes_is_not_damaged(tmp_path):
+    path = media_clips.write_clip(tmp_path / "a.ts", media_clips.smooth_frames(40), codec_options={"g": "10"})
+    content = path.read_bytes()
+    path.write_bytes(content[len(content) // 188 // 7 * 188 :])
+    assert len(list(frames.open_source(path))) == 30
+
+
+def test_a_gif_that_ends_within_an_image_is_truncated(tmp_path):
     path = structured_clip(tmp_path / "a.gif")
     content = path.read_bytes()
-    for damaged in (content[:-1], content[: len(content) // 2], content[:-1] + b"\0" * 50):
-        path.write_bytes(damaged)
-        with pytest.raises(DamagedVideoError, match="bytes are missing at the end"):
-            list(frames.open_source(path))
-    path.write_bytes(content + b"bytes behind the end")
+    path.write_bytes(content[:-20])
+    with pytest.raises(DamagedVideoError, match="truncated"):
+        frames.open_source(path)
+    path.write_bytes(content[:-1])
     assert len(list(frames.open_source(path))) == 24
+
+
+@pytest.mark.parametrize("name", ["a.mp4", "frames"])
+def test_a_clip_that_is_replaced_while_it_is_open_is_refused(tmp_path, name):
+    def write(count):
+        with frames.open_sink(tmp_path / name, **CLOCK, overwrite=True) as sink:
+            for index, pixels in enumerate(media_clips.smooth_frames(count, seed=count)):
+                sink.write(pixels, index)
+
+    write(6)
+    source = frames.open_source(tmp_path / name)
+    begun = iter(source)
+    next(begun)
+    write(7)
+    for read in (lambda: list(begun), lambda: list(source.native()), source.check):
+        with pytest.raises(InputError, match="has changed while it was read"):
+            read()

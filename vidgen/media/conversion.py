@@ -20,7 +20,7 @@ from av.sidedata.sidedata import Type as SideDataType
 from av.video.reformatter import ColorRange, Colorspace, Interpolation, VideoReformatter
 
 from vidgen.errors import InputError, LossyLabelsError
-from vidgen.media import integrity
+from vidgen.media import integrity, matroska
 from vidgen.media.color import (
     BT601,
     BT709,
@@ -228,7 +228,7 @@ def _container_crop(stream: Any) -> tuple[int, ...]:
             copy.start_encoding()
     except (av.FFmpegError, ValueError):
         return 0, 0, 0, 0
-    return integrity.matroska_crop(header)
+    return matroska.crop(header.getvalue())
 
 
 @dataclass(frozen=True)

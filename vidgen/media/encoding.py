@@ -17,11 +17,12 @@ from av.filter import Graph
 from av.video.reformatter import VideoReformatter
 
 from vidgen.errors import InputError, OutputError
-from vidgen.media import conversion, integrity, tracks
+from vidgen.media import conversion, tracks
 from vidgen.media.color import BT709, RGB, SRGB, Color
-from vidgen.media.decoding import FrameKind, reason_of
+from vidgen.media.containers import reason_of
+from vidgen.media.decoding import FrameKind
 from vidgen.media.journal import Journal, Packet
-from vidgen.system import cpus, durable, file_types
+from vidgen.system import cpus, file_types
 
 log = logging.getLogger(__name__)
 
@@ -333,27 +334,12 @@ class VideoWriter:
         for copy in self._copies:
             copy.finish(self._end)
         self._container.close()
-        if self.suffix == ".gif" and self._last_duration is not None:
-            _set_last_gif_delay(self.path, self._last_duration * self.time_base)
 
     def _release(self) -> None:
         """Close the file, and end the encoder's threads, which live as long as its stream or any of its packets."""
         with suppress(av.FFmpegError, OSError, ValueError):
             self._container.close()
         self._stream = self._encoder = self._held = None
-
-
-def _set_last_gif_delay(path: Path, seconds: Fraction) -> None:
-    """Set how long the last image of a complete GIF is shown, up to 655 seconds; encoders repeat the previous delay.
-
-    Source: GIF89a, section 23 (graphic control extension): two bytes, hundredths of a second.
-    """
-    place = None
-    with open(path, "rb") as file:
-        for block in integrity.gif_blocks(file):
-            place = block.start + 4 if block.kind == "delay" else place
-    if place is not None:
-        durable.overwrite_bytes(path, place, min(65535, max(1, round(seconds * 100))).to_bytes(2, "little"))
 
 
 class _Palette:

@@ -11,7 +11,7 @@ from fractions import Fraction
 from pathlib import Path
 
 from vidgen.errors import InputError
-from vidgen.media import folders, images, integrity, label_arrays, masks_beside, paths
+from vidgen.media import folders, images, label_arrays, masks_beside, paths, video
 from vidgen.media.results import write_edited, write_like, write_native
 from vidgen.media.sinks import (
     OUTPUT_SUFFIXES,
@@ -84,7 +84,7 @@ def open_source(
 
     A suffix such as `[10:90]` takes frames 10 to 89, `[1.5s:4s]` takes seconds. `start` and `end` do the same: `45f` counts
     frames, any other number seconds. `frame_rate` applies to images; videos state theirs. With `allow_truncated`, a video
-    that ends early yields the frames it has, with a warning.
+    that ends early yields the frames it has, and a frame that cannot be decoded repeats the previous one, with a warning.
 
     Raises:
         InputError: there is nothing readable.
@@ -113,10 +113,10 @@ def open_source(
     if images.is_animation(path):
         return AnimationSource(path, kind, cut)
     paths.check_file(path)
-    if path.suffix.lower() == ".gif" and integrity.lacks_gif_delays(path):  # FFmpeg would merge such frames
-        integrity.check_size(paths.display(path), *images.read_size(path)[::-1], integrity.MAX_GIF_PIXELS)
-        return AnimationSource(path, kind, cut)
-    return VideoSource(path, kind, cut, allow_truncated)
+    source = VideoSource(path, kind, cut, allow_truncated)
+    if path.suffix.lower() == ".gif" and images.count_frames(path) > len(video.read_times(path)[0]):
+        return AnimationSource(path, kind, cut)  # FFmpeg merges frames that state no delay
+    return source
 
 
 def _array_files(path: Path) -> list[Path]:
@@ -136,7 +136,7 @@ def _check_kind(path: Path) -> None:
     if kind is not None and path.is_file():
         raise InputError(f"{paths.display(path)}: is {kind}; a video, an image or a folder of images was expected")
     error = paths.foreign_kind(path)
-    if error is not None and path.is_file():
+    if error is not None and path.is_file() and not video.is_video(path):
         raise error
 
 

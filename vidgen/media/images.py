@@ -115,6 +115,24 @@ def is_animation(path: Path) -> bool:
         return is_animation_name(path)
 
 
+def is_whole_animation(path: Path) -> bool:
+    """Whether all images of an animation can be decoded."""
+    try:
+        read_durations(path)
+    except InputError:
+        return False
+    return True
+
+
+def count_frames(path: Path) -> int:
+    """The number of images in an animation; 0 if it cannot be read."""
+    try:
+        with _opened(path, several=True) as image:
+            return getattr(image, "n_frames", 1)
+    except InputError:
+        return 0
+
+
 def read_durations(path: Path) -> list[int]:
     """How long each image of an animation is displayed, in milliseconds, at least 1.
 

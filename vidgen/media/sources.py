@@ -14,20 +14,19 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
+from typing import Any
 
 import cv2
 import numpy as np
 
 from vidgen.errors import DamagedVideoError, InputError, LossyLabelsError
-from vidgen.media import images, label_arrays, paths, tracks, video
+from vidgen.media import containers, images, integrity, label_arrays, numbering, paths, tracks, video
 from vidgen.media.color import SRGB, Color
 from vidgen.media.conversion import log_once
 from vidgen.media.imaging.cuts import are_unrelated
 from vidgen.media.sampling import spread_over
 from vidgen.media.video import FrameKind
 from vidgen.system import durable
-
-log = logging.getLogger(__name__)
 
 FOLDER_FRAME_RATE = Fraction(25)
 """Default frames per second for folders of images."""
@@ -72,7 +71,7 @@ class FrameSource(ABC):
         single: whether it is a single image.
         frame_names: names for results made from image files, without suffix; None if frames have no names.
         has_clock: whether the file states when its frames are shown; images only have the rate that they were given.
-        damage: what is wrong with the file, when it was read with `allow_truncated` and ended early; None before.
+        damage: what is wrong with the file, once it was read with `allow_truncated`; None otherwise.
         num_before, num_after: of a part of a video, how many frames of the file come before and after it.
     """
 
@@ -146,6 +145,14 @@ class FrameSource(ABC):
         """Whether some frames are displayed clearly longer than others."""
         return False
 
+    def check(self) -> None:
+        """Find damage now, and not in the middle of some long work.
+
+        Raises:
+            InputError: a frame of a video cannot be decoded, or a file has changed since it was opened.
+        """
+        return
+
 
 class _FileSource(FrameSource):
     """Frames that are decoded from files, and so have a color of their own."""
@@ -164,11 +171,10 @@ class ImageSource(_FileSource):
     _color: Color | None = None
 
     def __init__(self, name: str, files: Sequence[Path], kind: FrameKind, cut: paths.Cut, frame_rate: Fraction) -> None:
-        if (gap := paths.numbering_gap(files)) and (kind == "labels" or not _are_stills(files)):
-            log.warning("%s: the file numbering has a gap: %s", name, gap)
-        times = np.arange(len(files), dtype=np.int64)
+        times = _frame_times(name, files, may_be_stills=kind != "labels")
         first, last = cut_range(name, times, 1 / frame_rate, cut)
         self.name, self.files, self.kind = name, list(files[first:last]), kind
+        self._times, self._versions = times[first:last] - times[first], list(map(integrity.version_of, self.files))
         self.size = images.read_size(self.files[0])
         self.time_base, self.frame_rate, self.num_frames = 1 / frame_rate, frame_rate, len(self.files)
         self.single = len(files) == 1 and name == paths.display(files[0])
@@ -197,8 +203,20 @@ class ImageSource(_FileSource):
     def between(self, start: int, stop: int) -> Iterator[Frame]:
         return map(self._frame, range(len(self.files))[start:stop])
 
+    def index_at(self, seconds: Fraction) -> int:
+        beyond = math.floor(seconds * self.frame_rate) - int(self._times[-1])
+        return len(self._times) - 1 + beyond if beyond > 0 else _index_at(self._times, self.time_base, seconds)
+
+    def has_variable_rate(self) -> bool:
+        return _vary(np.diff(self._times))
+
+    def check(self) -> None:
+        for file, version in zip(self.files, self._versions, strict=True):
+            integrity.check_version(file, version)
+
     def _frame(self, index: int) -> Frame:
         path = self.files[index]
+        integrity.check_version(path, self._versions[index])
         palette = None
         if self.kind == "labels":
             pixels, palette = images.read_label_image(path)
@@ -213,7 +231,18 @@ class ImageSource(_FileSource):
                 hint="if they are unrelated images, name each file as an input, give a folder as the output of 'vidgen translate', "
                 "or train with data.pairs=stills",
             )
-        return Frame(pixels, index, paths.display(path), palette=palette)
+        return Frame(pixels, int(self._times[index]), paths.display(path), palette=palette)
+
+
+def _frame_times(name: str, files: Sequence[Path], *, may_be_stills: bool) -> np.ndarray:
+    """When each file is shown, in frames from the first. The frame before missing numbers stays until the next one is due."""
+    if (gap := paths.numbering_gap(files)) and not (may_be_stills and _are_stills(files)):
+        times = numbering.frame_times(files)
+        effect = "" if times is None else "; the frames keep their times"
+        log_once(logging.WARNING, f"{name}: the file numbering has a gap: {gap}{effect}")
+        if times is not None:
+            return np.array(times, np.int64)
+    return np.arange(len(files), dtype=np.int64)
 
 
 def _are_stills(files: Sequence[Path]) -> bool:
@@ -286,11 +315,11 @@ class NumpySource(FrameSource):
     """Label maps in NumPy files: one for each frame, or one for the whole clip."""
 
     def __init__(self, name: str, files: Sequence[Path], cut: paths.Cut, frame_rate: Fraction) -> None:
-        if gap := paths.numbering_gap(files):
-            log.warning("%s: the file numbering has a gap: %s", name, gap)
         self._files, self._first_maps = files, label_arrays.open_maps(files[0])
         total = len(files) if len(files) > 1 else len(self._first_maps)
-        self._indices = range(*cut_range(name, np.arange(total), 1 / frame_rate, cut))
+        times = _frame_times(name, files, may_be_stills=False) if len(files) > 1 else np.arange(total)
+        self._indices = range(*cut_range(name, times, 1 / frame_rate, cut))
+        self._times = times - times[self._indices.start]
         self.name, self.paths, self.size = name, tuple(files), self._first_maps.shape[1:3]
         self.time_base, self.frame_rate, self.num_frames = 1 / frame_rate, frame_rate, len(self._indices)
         self.single = total == 1 and name == paths.display(files[0])
@@ -311,13 +340,13 @@ class NumpySource(FrameSource):
     def _frame(self, index: int) -> Frame:
         if len(self._files) == 1:
             name = f"{self.name} frame {index}"
-            return Frame(label_arrays.to_ids(self._first_maps[index], name), index - self._indices.start, name)
+            return Frame(label_arrays.to_ids(self._first_maps[index], name), int(self._times[index]), name)
         name, maps = paths.display(self._files[index]), label_arrays.open_maps(self._files[index])
         ids = label_arrays.to_ids(maps[0], name)
         if maps.shape[:3] != (1, *self.size):
             hint = "if the files are separate clips, name each as an input"
             raise InputError(f"{name}: is {list(maps.shape)}; expected one map of {self.size[1]}x{self.size[0]}", hint=hint)
-        return Frame(ids, index - self._indices.start, name)
+        return Frame(ids, int(self._times[index]), name)
 
 
 class MappedSource(FrameSource):
@@ -361,6 +390,9 @@ class MappedSource(FrameSource):
     def index_at(self, seconds: Fraction) -> int:
         return self._whole.index_at(seconds)
 
+    def check(self) -> None:
+        self._whole.check()
+
     def _changed(self, frame: Frame) -> Frame:
         return replace(frame, pixels=self.change(frame.pixels))
 
@@ -384,7 +416,7 @@ class AnimationSource(_FileSource):
                 f"{self.name}: animated images cannot be read as label maps, since they may change label ids",
                 hint="keep labels as FFV1 in .mkv or as PNG files",
             )
-        self.size = images.read_size(path)
+        self._version, self.size = integrity.version_of(path), images.read_size(path)
         self._durations = images.read_durations(path)
         times = np.concatenate([[0], np.cumsum(self._durations)]).astype(np.int64)
         self._first, self._last = cut_range(self.name, times[:-1], Fraction(1, 1000), cut)
@@ -412,7 +444,11 @@ class AnimationSource(_FileSource):
     def has_variable_rate(self) -> bool:
         return _vary(np.diff(self._times[self._first : self._last]))
 
+    def check(self) -> None:
+        integrity.check_version(self.path, self._version)
+
     def _between(self, first: int, last: int) -> Iterator[Frame]:
+        self.check()
         origin = int(self._times[self._first])
         for index, image in enumerate(itertools.islice(images.read_animation(self.path), last)):
             if index >= first:
@@ -432,9 +468,12 @@ class VideoSource(_FileSource):
         self.path, self.kind, self.allow_truncated = path, kind, allow_truncated
         self.paths = (path,)
         self.name = paths.display(path)
+        self._version = integrity.version_of(path)
         info = video.probe(path, kind=kind)
-        if info.missing_bytes and not allow_truncated:
-            raise DamagedVideoError(f"{self.name}: truncated: {info.missing_bytes} bytes are missing at the end")
+        self._is_truncated = info.is_truncated
+        self._checked: set[str] = set()
+        if info.is_truncated:
+            self._accept(DamagedVideoError(f"{self.name}: truncated: its end is missing"))
         self.size, self.time_base, self.frame_rate = info.size, info.time_base, info.frame_rate
         self.pixel_aspect, self._color = info.pixel_aspect, info.color
         self.num_frames = info.num_frames
@@ -459,18 +498,26 @@ class VideoSource(_FileSource):
         return _vary(np.diff(self._all_times()[slice(*self._range or (None,))]))
 
     def __iter__(self) -> Iterator[Frame]:
-        if self._range is not None:
-            yield from self._between(*self._range)
+        self._check_before_reading()
+        if self._range is not None or self.damage is not None:
+            yield from self._between(*self._range or (0, self.count()))
             return
-        num_read = 0
+        for index, (pixels, pts, duration) in enumerate(self._decoded()):
+            yield Frame(pixels, pts - self._first_pts, f"{self.name} frame {index}", duration)
+
+    def check(self) -> None:
+        self._check_packets()
+        if "frames" in self._checked or self.damage is not None:
+            return
+        first = last = None
+        if self._range is not None:
+            first, last = (int(self._all_times()[index]) for index in (self._range[0], self._range[1] - 1))
         try:
-            for pixels, pts, duration in video.decode(self.path, kind=self.kind, color=self._wanted, on_damage=self._mention):
-                yield Frame(pixels, pts - self._first_pts, f"{self.name} frame {num_read}", duration)
-                num_read += 1
+            video.check_frames(self.path, self.kind, first, last, can_seek=first is not None and self._can_seek)
         except DamagedVideoError as error:
-            if not (self.allow_truncated and num_read):
-                raise
             self._accept(error)
+        else:
+            self._checked.add("frames")
 
     def read(self, start: int, stop: int) -> list[Frame]:
         _check_range(self.name, start, stop, self.count())
@@ -491,57 +538,77 @@ class VideoSource(_FileSource):
         return _index_at(self._all_times()[first:], self.time_base, seconds)
 
     def _between(self, first: int, last: int) -> Iterator[Frame]:
-        """Frames by their number in the file; a frame that cannot be decoded repeats the previous one."""
-        times = self._all_times()
-        index = first
+        """Frames by their number in the file. One that cannot be decoded repeats the previous one; damaged labels end there."""
+        self._check_before_reading()
+        times, index = self._all_times(), first
         held: np.ndarray | None = None
+
+        def frame(pixels: np.ndarray, duration: int | None) -> Frame:
+            if index + 1 < last:
+                duration = None
+            elif last < len(times):
+                duration = int(times[last] - times[index])
+            return Frame(pixels, int(times[index]) - self._first_pts, f"{self.name} frame {index}", duration)
+
+        if first >= len(times):
+            raise DamagedVideoError(f"{self.name}: has no complete frame")
         try:
-            decoded = video.decode(
-                self.path,
-                kind=self.kind,
-                color=self._wanted,
-                first_pts=int(times[first]),
-                can_seek=self._can_seek,
-                on_damage=self._mention,
-            )
-            for pixels, pts, duration in decoded:
+            for pixels, pts, duration in self._decoded(first_pts=int(times[first]), can_seek=self._can_seek):
                 while index < last and times[index] <= pts:
-                    is_here = times[index] == pts
-                    if index + 1 == last and last < len(times):
-                        duration = int(times[last] - times[index])
-                    yield Frame(
-                        pixels if is_here or held is None else held,
-                        int(times[index]) - self._first_pts,
-                        f"{self.name} frame {index}",
-                        duration if index + 1 == last else None,
-                    )
+                    yield frame(pixels if times[index] == pts or held is None else held, duration)
                     index += 1
                 if index == last:
                     return
                 held = pixels
-            raise DamagedVideoError(f"{self.name}: ends after frame {index - 1}, but states {len(times)} frames")
-        except DamagedVideoError as error:
-            if not (self.allow_truncated and index > first):
+        except DamagedVideoError:
+            if self.damage is None or held is None:
                 raise
-            self._accept(error)
+            return
+        if self.damage is None or held is None:
+            raise DamagedVideoError(f"{self.name}: ends after frame {index - 1}, but states {len(times)} frames")
+        while index < last:
+            yield frame(held, None)
+            index += 1
+
+    def _decoded(self, **start: Any) -> Iterator[tuple[np.ndarray, int, int | None]]:
+        accepts_damage = self.damage is not None and self.kind != "labels"
+        try:
+            yield from video.decode(self.path, kind=self.kind, color=self._wanted, accepts_damage=accepts_damage, **start)
+        except InputError:
+            integrity.check_version(self.path, self._version)  # a file that is being written looks damaged
+            raise
+        integrity.check_version(self.path, self._version)
 
     def count(self) -> int:
         return len(self._all_times()) if self._range is None else self._range[1] - self._range[0]
 
     def _all_times(self) -> np.ndarray:
         if self._times is None:
-            self._times, self._can_seek = video.read_times(self.path)
+            self._check_packets()
+            self._times, self._can_seek = video.read_times(self.path, is_truncated=self._is_truncated)
         return self._times
 
-    def _mention(self, damage: str) -> None:
-        if self.damage is None:
-            log.warning("%s", damage)
-        self.damage = damage
+    def _check_before_reading(self) -> None:
+        """Damage that is accepted must be known from the start, so that every pass gives the same frames."""
+        if self.allow_truncated:
+            self.check()
+        else:
+            self._check_packets()
+
+    def _check_packets(self) -> None:
+        integrity.check_version(self.path, self._version)
+        if "packets" in self._checked or self.damage is not None:
+            return
+        if reason := containers.missing_frames(self.path, are_labels=self.kind == "labels"):
+            self._accept(DamagedVideoError(f"{self.name}: damaged: {reason}"))
+        if self.damage is None:  # copies share the set, and each must learn of damage
+            self._checked.add("packets")
 
     def _accept(self, error: DamagedVideoError) -> None:
-        if self.damage != str(error):
-            log.warning("%s; continuing with the frames before it", error)
+        if not self.allow_truncated:
+            raise error
         self.damage = str(error)
+        log_once(logging.WARNING, f"{error}; the frames that can be decoded are used")
 
 
 class StandardInput(VideoSource):

@@ -17,8 +17,8 @@ import av
 
 from vidgen.errors import is_memory_short
 from vidgen.media import paths
+from vidgen.media.containers import mean_frame_rate, open_container, reason_of, stated_end, video_stream
 from vidgen.media.conversion import CROP_KEY, Conversion, tags_of
-from vidgen.media.decoding import mean_frame_rate, open_container, reason_of, stated_end, video_stream
 from vidgen.media.positions import states_position
 
 log = logging.getLogger(__name__)

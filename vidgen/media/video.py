@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from vidgen.media.decoding import SUFFIXES, FrameKind, VideoInfo, decode, is_video, probe, read_times
+from vidgen.media.decoding import SUFFIXES, FrameKind, VideoInfo, check_frames, decode, is_video, probe, read_times
 from vidgen.media.encoding import Encoding, Quality, VideoWriter, encoding_for
 
 __all__ = [
@@ -12,6 +12,7 @@ __all__ = [
     "Quality",
     "VideoInfo",
     "VideoWriter",
+    "check_frames",
     "decode",
     "encoding_for",
     "is_video",

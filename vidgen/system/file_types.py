@@ -13,7 +13,7 @@ class FileKind(NamedTuple):
 
     Attributes:
         name: description.
-        reader: format for reading videos with FFmpeg or images with Pillow; empty for other files.
+        reader: format for reading images with Pillow; empty for other files.
         writer: format for writing; empty if not supported.
     """
 
@@ -22,21 +22,19 @@ class FileKind(NamedTuple):
     writer: str = ""
 
 
+_OTHER_VIDEOS = (
+    *(".m4v", ".3gp", ".3g2", ".f4v", ".qt", ".lrv", ".insv", ".ts", ".mts", ".m2ts", ".m2t", ".mpg", ".mpeg", ".vob", ".wmv"),
+    *(".asf", ".avi", ".divx", ".y4m", ".flv", ".ogv", ".mxf", ".gxf", ".nut", ".wtv", ".dav", ".dv", ".dif", ".rm", ".rmvb"),
+    *(".h264", ".264", ".h265", ".265", ".hevc", ".m1v", ".m2v", ".mpv", ".vc1", ".ivf", ".obu", ".mjpeg", ".mjpg"),
+)
+"""Suffixes tell which files of a folder are videos. FFmpeg identifies a file by its content, whatever its name."""
 _KINDS = {
-    ".mp4": FileKind("a video", "mov", "mp4"),
-    ".mov": FileKind("a video", "mov", "mov"),
-    ".mkv": FileKind("a video", "matroska", "matroska"),
-    ".webm": FileKind("a video", "matroska", "webm"),
-    ".gif": FileKind("a video", "gif", "gif"),
-    **dict.fromkeys((".m4v", ".3gp", ".3g2", ".f4v", ".qt", ".lrv", ".insv"), FileKind("a video", "mov")),
-    **dict.fromkeys((".ts", ".mts", ".m2ts"), FileKind("a video", "mpegts")),
-    **dict.fromkeys((".mpg", ".mpeg", ".vob"), FileKind("a video", "mpeg")),
-    **dict.fromkeys((".wmv", ".asf"), FileKind("a video", "asf")),
-    **dict.fromkeys((".avi", ".divx"), FileKind("a video", "avi")),
-    ".y4m": FileKind("a video", "yuv4mpegpipe"),
-    ".flv": FileKind("a video", "flv"),
-    ".ogv": FileKind("a video", "ogg"),
-    ".mxf": FileKind("a video", "mxf"),
+    ".mp4": FileKind("a video", writer="mp4"),
+    ".mov": FileKind("a video", writer="mov"),
+    ".mkv": FileKind("a video", writer="matroska"),
+    ".webm": FileKind("a video", writer="webm"),
+    ".gif": FileKind("a video", writer="gif"),
+    **dict.fromkeys(_OTHER_VIDEOS, FileKind("a video")),
     ".apng": FileKind("an image", "PNG", "PNG"),
     ".webp": FileKind("an image", "WEBP", "WEBP"),
     ".png": FileKind("an image", "PNG", "PNG"),

@@ -20,7 +20,7 @@ from vidgen.media import paths
 from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, ImageSource, MappedSource, open_sink, open_source
 from vidgen.media.imaging.panels import add_caption, grid
 from vidgen.media.labels import LabelTable
-from vidgen.media.numbering import warn_of_shift
+from vidgen.media.numbering import check_shift
 from vidgen.media.places import table_path
 from vidgen.media.video import Quality
 from vidgen.system import durable, progress
@@ -115,7 +115,7 @@ def align(sources: Mapping[str, FrameSource], *, allow_trim: bool) -> dict[str, 
     """
     first, *others = sources.values()
     for other in others:
-        warn_of_shift(first.paths, other.paths)
+        check_shift(first.paths, other.paths)
     rate = max(source.frame_rate for source in sources.values())
     counts = {name: source.count() for name, source in sources.items()}
     same_count = len(set(counts.values())) == 1

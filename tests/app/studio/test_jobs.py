@@ -298,10 +298,10 @@ def test_the_command_of_a_cutout_makes_it(client: Client, folder: Path) -> None:
 def test_a_cutout_hides_what_the_edits_hide(client: Client, folder: Path) -> None:
     project = tracked(client, folder)
     layer = {"layer": "cutout", "objects": [{"classes": [1]}]}
-    sharp = finish(client, project.name, "layer", layer)["reels"][-1]
+    finish(client, project.name, "layer", layer)
     (project / "edits.json").write_text('{"objects": [{"classes": [1], "effect": "blur"}]}')
-    hidden = finish(client, project.name, "layer", layer)["reels"][-1]
-    assert not np.array_equal(*(frames_of(Path(reel["download"]))[0][labels(0) == 1] for reel in (sharp, hidden)))
+    finish(client, project.name, "layer", layer)
+    assert not np.array_equal(*(frames_of(project / "films" / name)[0][labels(0) == 1] for name in ("001.mov", "002.mov")))
     assert not list(project.glob("*-edited*"))
 
 

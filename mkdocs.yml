@@ -100,6 +100,7 @@ nav:
       - Glossary: glossary.md
   - Project:
       - Architecture: architecture.md
+      - The generators: generators.md
       - Licenses and credits: credits.md
       - Changelog: changelog.md
       - Upgrading: upgrading.md

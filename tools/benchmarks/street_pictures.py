@@ -25,7 +25,7 @@ from vidgen.media.imaging.masks import grown
 from vidgen.media.imaging.motion import warp
 from vidgen.media.label_roles import Role
 from vidgen.streets.drawing.overview import map_from_above
-from vidgen.streets.translation.stream import StreetFrame
+from vidgen.streets.translation.steps import StreetFrame
 from vidgen.types import SurfaceKind
 
 CROP_PX = 128

@@ -22,17 +22,18 @@ import numpy as np
 
 import vidgen
 from vidgen.errors import ConfigError, InputError
+from vidgen.inference import pipeline
 from vidgen.inference.annotation_options import AnnotationOptions
 from vidgen.inference.backends.choice import BackendName, Choice
 from vidgen.inference.backends.graphs import TITLES, GraphBackend
 from vidgen.inference.facts import Facts
-from vidgen.inference.inputs import Inputs, Video, check_further, only_frame, open_input, read_first_frames
+from vidgen.inference.inputs import Inputs, Video, check_further, only_frame, open_input, read_first_frames, together
 from vidgen.inference.loading import Prefer, TorchParts, load_parts
 from vidgen.inference.options import OPTION_KEYWORDS, Options, refuse_options
 from vidgen.inference.paints import Stroke
 from vidgen.inference.results import TranslatedClip
 from vidgen.inference.session import UNEDITED, Arrays, Backend, Session, WorkSize, at_most, fit, image_array, regions, working_size
-from vidgen.inference.streaming import Destination, LayOut, Translated, generate, reporting, write_frames
+from vidgen.inference.streaming import Destination, LayOut, Translated, reporting, session_steps, write_frames
 from vidgen.inference.styles import ObjectFeatures, StyleAssignment, object_features
 from vidgen.media.arrays import UNIT_RANGE, ArrayFormat, ValueRange, to_tensor
 from vidgen.media.frames import (
@@ -376,7 +377,8 @@ class Model:
         chosen["table"] = self.label_reader(options.table, inputs.main)
         session = self.session(inputs.main.size, **chosen)
         session.is_unrounded = isinstance(inputs.main, WorkingSource)
-        yield from generate(session, inputs, self.preview, options.smoothing, self._look_ahead(inputs, options))
+        steps = session_steps(session, inputs, self.preview, options.smoothing, self._look_ahead(inputs, options))
+        yield from pipeline.run(steps, together(inputs.sources))
 
     def _look_ahead(self, inputs: Inputs, options: Options) -> float | None:
         """Return the seconds that it will read ahead, or None if it cannot."""

@@ -1,80 +1,77 @@
-"""Runs the `Steps` of a translator over a video, each in a thread of its own.
+"""Runs the steps of any model over a video, so that several frames are worked on at once.
 
-    read ─► decide ─► draw ─► finish
-              ▲        (several frames at once)
-      later frames
+    most models    decode ─► build the condition ─► network ─► finish
+    street-hd      decode ─► build the condition ─► read, decide ─► draw (several frames at once) ─► blend ─► finish
+    street         read ─► plan ─► draw and light ─► network
 
-A frame takes many small operations, which gain nothing from sharing the cores. So every step computes on a single core, and the
-frames are the same for any number of threads.
+Each step gets its frames in their order, so threads change no pixel. Only a few frames wait between two steps.
 """
 
 from __future__ import annotations
 
-import threading
 from collections import deque
-from collections.abc import Callable, Generator, Iterator
-from contextlib import closing
-from typing import Any, TypeVar
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
+from contextlib import ExitStack, closing
+from functools import partial
+from typing import Any, NamedTuple
 
-import torch
-
-from vidgen.models.runtime import Runtime
-from vidgen.models.translators.base import Steps
 from vidgen.system.threads import in_order, prefetch
-from vidgen.types import Condition
-
-Result = TypeVar("Result")
-
-_MAX_DRAWING_THREADS = 3
-"""More would only wait for the steps that take one frame at a time, and each holds a frame in memory."""
 
 
-def run(
-    steps: Steps, conditions: Iterator[Condition], finish: Callable[[Any], Result], runtime: Runtime
-) -> Generator[Result, None, None]:
-    """Yield what `finish` makes of each drawn frame. It must call `steps.finish`."""
-    num_threads = torch.get_num_threads()
-    is_parallel = num_threads > 1 and runtime.device.type == "cpu"
+class Step(NamedTuple):
+    """One kind of work on all frames of a video.
 
-    def in_use(step: Callable[[Any], Result]) -> Callable[[Any], Result]:
-        def call(argument: Any) -> Result:
-            if is_parallel and torch.get_num_threads() > 1:
-                _use_one_core(num_threads)
-            with torch.inference_mode(), runtime.autocast():
-                return step(argument)
+    Attributes:
+        work: turns the items of the step before it into its own.
+        lead: by how many frames it may run ahead, in a thread of its own. With 0 it shares the thread of the next step, or that
+            of the caller, which is the place for a network that spreads each frame over all cores.
+    """
 
-        return call
-
-    def decisions() -> Iterator[Any]:
-        return map(in_use(steps.decide), _windows(map(in_use(steps.read), conditions), 1 + steps.look_ahead))
-
-    if not is_parallel:
-        yield from map(in_use(finish), map(in_use(steps.draw), decisions()))
-        return
-
-    def finished(decided: Iterator[Any]) -> Iterator[Result]:
-        with closing(in_order(in_use(steps.draw), decided, min(num_threads - 1, _MAX_DRAWING_THREADS))) as drawn:
-            yield from map(in_use(finish), drawn)
-
-    decided = prefetch(decisions, depth=2)
-    # The first stage is closed first, which wakes the second if it waits.
-    with closing(prefetch(lambda: finished(decided), depth=2)) as results, closing(decided):
-        yield from results
+    work: Callable[[Iterator[Any]], Generator[Any, None, None]]
+    lead: int = 0
 
 
-def _use_one_core(usual_num_threads: int) -> None:
-    """Limit torch in this thread alone. Its setting also becomes the default for new threads, so another thread sets that back."""
-    torch.set_num_threads(1)
-    other = threading.Thread(target=torch.set_num_threads, args=(usual_num_threads,))
-    other.start()
-    other.join()
+Steps = Sequence[Step]
 
 
-def _windows(items: Iterator[Result], length: int) -> Iterator[tuple[Result, ...]]:
-    """Yield each item together with those that follow it, up to some length. An error comes after the items before it."""
-    window: deque[Result] = deque()
+def each(work: Callable[[Any], Any], *, lead: int = 0, num_workers: int = 0) -> Step:
+    """Return a step that makes one item of each. It hands them to `num_workers` threads; one of those keeps their order."""
+    return Step(partial(in_order, work, workers=num_workers), lead)
 
-    def rest() -> Iterator[tuple[Result, ...]]:
+
+def windows(length: int) -> Step:
+    """Return a step that joins each item and those that follow it to a tuple, which is shorter at the end of the video."""
+    return Step(partial(_windows, length=length))
+
+
+def run(steps: Steps, source: Iterable[Any] = ()) -> Generator[Any, None, None]:
+    """Yield what the steps make of some items. An error comes after the items before it, and closing ends all threads."""
+    items = iter(source)
+    threads: list[prefetch[Any]] = []
+    of_thread: list[Step] = []
+    for step in steps:
+        of_thread.append(step)
+        if step.lead:
+            items = prefetch(partial(_in_series, of_thread, items), step.lead)
+            threads.append(items)
+            of_thread = []
+    with ExitStack() as running:
+        for thread in reversed(threads):  # the first is closed first, which wakes the second if it waits
+            running.callback(thread.close)
+        yield from _in_series(of_thread, items)
+
+
+def _in_series(steps: Steps, items: Iterator[Any]) -> Generator[Any, None, None]:
+    with ExitStack() as running:
+        for step in steps:
+            items = running.enter_context(closing(step.work(items)))
+        yield from items
+
+
+def _windows(items: Iterator[Any], length: int) -> Generator[tuple[Any, ...], None, None]:
+    window: deque[Any] = deque()
+
+    def rest() -> Iterator[tuple[Any, ...]]:
         while window:
             yield tuple(window)
             window.popleft()

@@ -16,6 +16,7 @@ import cv2
 import numpy as np
 
 from vidgen.errors import InputError
+from vidgen.inference import pipeline
 from vidgen.inference.facts import Facts
 from vidgen.inference.paints import Stroke, brush_for, report_misses, report_unused
 from vidgen.inference.styles import StyleAssignment
@@ -72,18 +73,13 @@ class Backend(Protocol):
 
 
 @runtime_checkable
-class StreamingBackend(Protocol):
+class ReadingAhead(Protocol):
     """A backend that can also read ahead, and work on several frames at once."""
 
-    def stream(
-        self,
-        conditions: Iterator[Arrays],
-        look_ahead: int,
-        fps: float,
-        seed: int,
-        finish: Callable[[np.ndarray, Mapping[str, Any]], np.ndarray],
-    ) -> Iterator[np.ndarray]:
-        """Compute a whole video. `finish` gets each frame as `Backend.step` returns it, and what there is to report of it."""
+    def steps(
+        self, look_ahead: int, fps: float, seed: int, finish: Callable[[np.ndarray, Mapping[str, Any]], np.ndarray]
+    ) -> pipeline.Steps:
+        """Return the steps from conditions to what `finish` makes of each frame of `Backend.step`, and of the report on it."""
         ...
 
 
@@ -247,18 +243,21 @@ class Session:
         Args:
             look_ahead_seconds: None for a model that cannot.
         """
-        if look_ahead_seconds is None or not isinstance(self._backend, StreamingBackend):
-            yield from map(self.draw, conditions)
-        else:
-            numbers = itertools.count(self._num_frames)
-
-            def finished(frame: np.ndarray, report: Mapping[str, Any]) -> np.ndarray:
-                report_misses(self._strokes, next(numbers), report)
-                return self._picture(frame)
-
-            look_ahead = int(round(look_ahead_seconds * fps, 6))  # a whole number of frames must not be rounded down
-            yield from self._backend.stream(map(self._condition, conditions), look_ahead, fps, self._seed, finished)
+        yield from pipeline.run(self.steps(look_ahead_seconds, fps), conditions)
         report_unused(self._strokes, self._num_frames)
+
+    def steps(self, look_ahead_seconds: float | None, fps: float) -> pipeline.Steps:
+        """Return the steps of `draw_all`, from conditions to drawn frames."""
+        if look_ahead_seconds is None or not isinstance(self._backend, ReadingAhead):
+            return [pipeline.each(self.draw)]
+        numbers = itertools.count(self._num_frames)
+
+        def finished(frame: np.ndarray, report: Mapping[str, Any]) -> np.ndarray:
+            report_misses(self._strokes, next(numbers), report)
+            return self._picture(frame)
+
+        look_ahead = int(round(look_ahead_seconds * fps, 6))  # a whole number of frames must not be rounded down
+        return [pipeline.each(self._condition), *self._backend.steps(look_ahead, fps, self._seed, finished)]
 
     def _picture(self, frame: np.ndarray) -> np.ndarray:
         space = self._model.facts.working_space

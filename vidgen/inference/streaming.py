@@ -1,4 +1,4 @@
-"""Runs a session over whole videos, with reading, the network and writing in threads of their own."""
+"""The steps of a session over a whole video, and the writing of its frames."""
 
 from __future__ import annotations
 
@@ -13,17 +13,21 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import numpy as np
 
+from vidgen.inference import pipeline
 from vidgen.inference.annotation_options import AnnotationOptions
 from vidgen.inference.inputs import Inputs, together
 from vidgen.inference.session import Arrays, Session
 from vidgen.media.color import to_uint8
 from vidgen.media.frames import Frame, FrameSink
 from vidgen.system import cpus, durable, progress
-from vidgen.system.threads import BackgroundWriter, in_order, prefetch
+from vidgen.system.threads import BackgroundWriter
 from vidgen.types import Size
 
 if TYPE_CHECKING:
     from vidgen.media.imaging.smoothing import TemporalSmoother
+
+_FRAMES_AHEAD = 4
+"""By which decoding may lead the conditions, and those the network."""
 
 
 @dataclass(frozen=True)
@@ -67,13 +71,14 @@ class Destination:
     on_frame: Callable[[Translated], None] | None
 
 
-def conditions_of(
-    session: Session, inputs: Inputs, decoded: Iterator[tuple[Frame, ...]] | None = None
-) -> Iterator[tuple[Frame, Arrays]]:
-    """Each frame of the main input with its condition; `decoded` has the frames of all sources, if they are already read."""
-    names = [session.main_input, *inputs.further]
-    for frames in decoded or together(inputs.sources):
-        yield frames[0], session.build({**dict(zip(names, frames, strict=True)), **inputs.whole_video})
+def conditions_of(session: Session, inputs: Inputs) -> Iterator[tuple[Frame, Arrays]]:
+    """Each frame of the main input with its condition."""
+    return (_built(session, inputs, frames) for frames in together(inputs.sources))
+
+
+def _built(session: Session, inputs: Inputs, frames: tuple[Frame, ...]) -> tuple[Frame, Arrays]:
+    named = dict(zip([session.main_input, *inputs.further], frames, strict=True))
+    return frames[0], session.build({**named, **inputs.whole_video})
 
 
 def new_smoother(smoothing: float) -> TemporalSmoother | None:
@@ -85,45 +90,43 @@ def new_smoother(smoothing: float) -> TemporalSmoother | None:
     return TemporalSmoother(smoothing)
 
 
-def generate(
+def session_steps(
     session: Session,
     inputs: Inputs,
     show: Callable[[Frame, Arrays, Size, Size], np.ndarray],
     smoothing: float,
     look_ahead_seconds: float | None = None,
-) -> Generator[Translated, None, None]:
-    """The frames of a video; see `Model.stream`, and `Model.preview` for `show`."""
-    smoother = new_smoother(smoothing)
+) -> pipeline.Steps:
+    """Return the steps from the frames of all sources to `Translated` ones; see `Model.stream`, and `Model.preview` for `show`."""
+    smoother, given = new_smoother(smoothing), inputs.first_frames
+    waiting: deque[tuple[Frame, Arrays]] = deque()
+    numbers = itertools.count()
 
-    def drawn(ahead: Iterator[tuple[Frame, Arrays]]) -> Generator[tuple[Frame, Arrays, np.ndarray, bool], None, None]:
-        for index, (frame, arrays) in enumerate(itertools.islice(ahead, len(inputs.first_frames))):
-            yield frame, arrays, session.prime(arrays, inputs.first_frames[: index + 1]), True
-        waiting: deque[tuple[Frame, Arrays]] = deque()
+    def noted(built: tuple[Frame, Arrays]) -> Arrays:
+        frame, arrays = built
+        waiting.append((frame, _slim(arrays) if look_ahead_seconds else arrays))
+        return arrays
 
-        def conditions() -> Iterator[Arrays]:
-            for frame, arrays in ahead:
-                waiting.append((frame, _slim(arrays) if look_ahead_seconds else arrays))
-                yield arrays
+    def continued(conditions: Iterator[Arrays]) -> Generator[np.ndarray, None, None]:
+        for count, arrays in enumerate(conditions, 1):
+            yield session.prime(arrays, given[:count]) if count <= len(given) else session.draw(arrays)
 
-        with closing(session.draw_all(conditions(), look_ahead_seconds, float(inputs.main.frame_rate))) as images:
-            for image in images:
-                yield *waiting.popleft(), image, False
-
-    def finished(item: tuple[Frame, Arrays, np.ndarray, bool]) -> Translated:
-        frame, arrays, image, is_given = item
-        result = image if is_given else session.finish(image, arrays)
+    def finished(image: np.ndarray) -> Translated:
+        frame, arrays = waiting.popleft()
+        result = image if next(numbers) < len(given) else session.finish(image, arrays)
         preview = partial(show, frame, arrays, inputs.main.size, session.work_size)
         if smoother is not None:
             result = smoother(result, preview() if "labels" in arrays else to_uint8(frame.pixels))
         return Translated(result, preview, frame.pts, frame.duration)
 
-    # Decoding, conditions, network and footage run in parallel, each in its own thread; the caller may encode in a fifth.
-    with (
-        closing(prefetch(lambda: together(inputs.sources))) as decoded,
-        closing(prefetch(lambda: conditions_of(session, inputs, decoded))) as ahead,
-        closing(drawn(ahead)) as images,
-    ):
-        yield from in_order(finished, images, workers=int(session.uses_footage and cpus.allowed() > 1))
+    is_worth_a_thread = (session.uses_footage or smoother is not None) and cpus.allowed() > 1
+    return [
+        pipeline.each(lambda decoded: decoded, lead=_FRAMES_AHEAD),
+        pipeline.each(partial(_built, session, inputs), lead=_FRAMES_AHEAD),
+        pipeline.each(noted),
+        *([pipeline.Step(continued)] if given else session.steps(look_ahead_seconds, float(inputs.main.frame_rate))),
+        pipeline.each(finished, num_workers=int(is_worth_a_thread)),
+    ]
 
 
 def _slim(arrays: Arrays) -> Arrays:

@@ -10,7 +10,7 @@ import pytest
 import vidgen
 from tests.street_scenes import maps
 from vidgen.media.frames import open_sink
-from vidgen.streets.translation import stream
+from vidgen.streets.translation import steps
 
 
 @pytest.fixture(scope="session")
@@ -21,8 +21,8 @@ def street_model():
 @pytest.fixture
 def drive_file(tmp_path, monkeypatch):
     """Ten maps with Cityscapes' ids, which are translated in parts of 3, 3 and 4 frames."""
-    monkeypatch.setattr(stream, "FIRST_PART_FRAMES", 3)
-    monkeypatch.setattr(stream, "_is_worth_a_process", lambda _: False)
+    monkeypatch.setattr(steps, "FIRST_PART_FRAMES", 3)
+    monkeypatch.setattr(steps, "_is_worth_a_process", lambda _: False)
     monkeypatch.chdir(tmp_path)
     with open_sink("drive.mkv", time_base=Fraction(1, 10), frame_rate=Fraction(10), kind="labels") as sink:
         for index, classes in enumerate(maps()):

@@ -11,7 +11,7 @@ from vidgen.errors import VidgenError
 from vidgen.media.frames import open_source
 from vidgen.streets.library import fleet
 from vidgen.streets.planning.planner import Planner
-from vidgen.streets.translation import stream
+from vidgen.streets.translation import steps
 from vidgen.streets.translation.planner_process import PlannerProcess
 
 pytestmark = pytest.mark.long
@@ -32,8 +32,8 @@ def started(expected, monkeypatch):
         processes.append(PlannerProcess(*arguments))
         return processes[-1]
 
-    monkeypatch.setattr(stream, "_is_worth_a_process", lambda _: True)
-    monkeypatch.setattr(stream, "PlannerProcess", start)
+    monkeypatch.setattr(steps, "_is_worth_a_process", lambda _: True)
+    monkeypatch.setattr(steps, "PlannerProcess", start)
     return processes
 
 

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Generator, Iterator, Mapping
-from typing import Any, TypeVar
+import threading
+from collections.abc import Callable, Mapping
+from functools import partial
+from typing import Any
 
 import numpy as np
 import torch
@@ -16,7 +18,8 @@ from vidgen.types import Condition
 
 log = logging.getLogger(__name__)
 
-Result = TypeVar("Result")
+_MAX_DRAWING_THREADS = 3
+"""More would only wait for the steps that take one frame at a time, and each holds a frame in memory."""
 
 
 class TorchBackend:
@@ -43,26 +46,41 @@ class TorchBackend:
             output, state = self._translated(self._seeded(arrays, seed), state)
         return output.frames[0, 0].float().cpu().numpy(), state
 
-    def stream(
-        self,
-        conditions: Iterator[Mapping[str, np.ndarray]],
-        look_ahead: int,
-        fps: float,
-        seed: int,
-        finish: Callable[[np.ndarray, Any], Result],
-    ) -> Generator[Result, None, None]:
-        """Run the translator's `steps`; see `vidgen.inference.session.StreamingBackend`."""
+    def steps(self, look_ahead: int, fps: float, seed: int, finish: Callable[[np.ndarray, Any], Any]) -> pipeline.Steps:
+        """Return the translator's own steps; see `vidgen.inference.session.ReadingAhead`.
+
+        A frame takes many small operations, which gain nothing from sharing the cores. So every step computes on a single core,
+        and the frames are the same for any number of threads.
+        """
         steps = self.translator.steps(look_ahead, fps)
         assert steps is not None
         if self._is_compiled:
             log.warning("this model is not compiled when it reads a file, since it then uses its own kernels")
             self._translate, self._is_compiled = self.translator.translate, False
+        num_threads = torch.get_num_threads() if self.runtime.device.type == "cpu" else 1
 
-        def finished(drawn: Any) -> Result:
+        def in_use(step: Callable[[Any], Any]) -> Callable[[Any], Any]:
+            def call(argument: Any) -> Any:
+                if num_threads > 1 and torch.get_num_threads() > 1:
+                    _use_one_core(num_threads)
+                with torch.inference_mode(), self.runtime.autocast():
+                    return step(argument)
+
+            return call
+
+        def finished(drawn: Any) -> Any:
             frame, report = self._finished(steps, drawn)
             return finish(frame[0].float().cpu().numpy(), report)
 
-        return pipeline.run(steps, (self._seeded(arrays, seed) for arrays in conditions), finished, self.runtime)
+        lead = 2 if num_threads > 1 else 0
+        return [
+            pipeline.each(partial(self._seeded, seed=seed)),
+            pipeline.each(in_use(steps.read)),
+            pipeline.windows(1 + steps.look_ahead),
+            pipeline.each(in_use(steps.decide), lead=lead),
+            pipeline.each(in_use(steps.draw), num_workers=min(num_threads - 1, _MAX_DRAWING_THREADS)),
+            pipeline.each(in_use(finished), lead=lead),
+        ]
 
     def prime(self, arrays: Mapping[str, np.ndarray], frames: np.ndarray) -> Any:
         known = self.runtime.place(torch.from_numpy(frames)[None])
@@ -94,3 +112,11 @@ class TorchBackend:
 
     def _condition(self, arrays: Mapping[str, np.ndarray]) -> Condition:
         return Condition(**{name: self.runtime.place(torch.from_numpy(value)) for name, value in arrays.items()})
+
+
+def _use_one_core(usual_num_threads: int) -> None:
+    """Limit torch in this thread alone. Its setting also becomes the default for new threads, so another thread sets that back."""
+    torch.set_num_threads(1)
+    other = threading.Thread(target=torch.set_num_threads, args=(usual_num_threads,))
+    other.start()
+    other.join()

@@ -36,7 +36,7 @@ from vidgen.streets.annotations.geometry import describe_boxes, describe_camera
 from vidgen.streets.annotations.objects import Candidates, Tracks, find_objects, instance_values
 from vidgen.streets.annotations.visibility import visible_share
 from vidgen.streets.canvas import PaintedCanvas
-from vidgen.streets.translation.stream import StreetFrame
+from vidgen.streets.translation.steps import StreetFrame
 from vidgen.system import durable, progress
 
 log = logging.getLogger(__name__)

@@ -20,6 +20,7 @@ import numpy as np
 
 import vidgen
 from vidgen.errors import ConfigError, InputError
+from vidgen.inference import pipeline
 from vidgen.inference.inputs import FRAMES, Inputs, Video, open_input
 from vidgen.inference.model import Model, Options
 from vidgen.inference.streaming import Destination, Translated
@@ -42,7 +43,7 @@ from vidgen.streets.translation.plan_cache import PlanCache
 from vidgen.streets.translation.resuming import Checkpoints, write_street
 from vidgen.streets.translation.scene import Scene
 from vidgen.streets.translation.session import DEPTH, INSTANCES, StreetSession
-from vidgen.streets.translation.stream import StreetFrame, StreetStream
+from vidgen.streets.translation.steps import DriveSteps, StreetFrame
 from vidgen.system import plugins
 from vidgen.system.progress import ONCE
 from vidgen.types import Size
@@ -170,11 +171,11 @@ class StreetModel(Model):
 
     def stream(self, inputs: Inputs, options: Options | None = None) -> Generator[StreetFrame, None, None]:
         """Generate the frames one after the other, each with the canvas that it was made of."""
-        with closing(self._stream(inputs, options or Options())) as street:
-            for length in street.part_lengths():
-                yield from street.part(length)
+        with closing(self._steps(inputs, options or Options())) as steps:
+            for length in steps.part_lengths():
+                yield from pipeline.run(steps.of_part(length))
 
-    def _stream(self, inputs: Inputs, options: Options) -> StreetStream:
+    def _steps(self, inputs: Inputs, options: Options) -> DriveSteps:
         self._check_smoothing(options)
         fps = float(inputs.template.frame_rate)
         look_ahead = min(round(_look_ahead_seconds(options) * fps), MAX_LOOK_AHEAD_FRAMES)
@@ -198,7 +199,7 @@ class StreetModel(Model):
             )
         camera = options.fov, options.camera_height
         plan_key = self._whole_library, session.work_size, look_ahead, table, options.depth_encoding, camera, scene
-        return StreetStream(session, inputs, self.preview, plan_key, options.smoothing)
+        return DriveSteps(session, inputs, self.preview, plan_key, options.smoothing)
 
     def _scene_in_use(self, inputs: Inputs, options: Options) -> Scene | None:
         return None if inputs.scene is None or self._objection_to_scene(inputs, options) else inputs.scene
@@ -293,11 +294,11 @@ class StreetModel(Model):
             inputs.scene and inputs.scene.drive,
         ]
         with (
-            closing(self._stream(inputs, options)) as stream,
-            Checkpoints(destination.place, stream, [*settings, destination.settings]) as checkpoints,
+            closing(self._steps(inputs, options)) as steps,
+            Checkpoints(destination.place, steps, [*settings, destination.settings]) as checkpoints,
         ):
-            write_street(stream, checkpoints, destination)
-        return stream.num_done, checkpoints.num_resumed
+            write_street(steps, checkpoints, destination)
+        return steps.num_done, checkpoints.num_resumed
 
     def _panels(self, frame: Translated, generated: np.ndarray, size: Size) -> dict[str, np.ndarray]:
         assert isinstance(frame, StreetFrame)

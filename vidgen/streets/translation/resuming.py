@@ -19,6 +19,7 @@ import numpy as np
 
 import vidgen
 from vidgen.errors import InputError
+from vidgen.inference import pipeline
 from vidgen.inference.inputs import Inputs
 from vidgen.inference.streaming import Destination, Translated, reporting, write_frames
 from vidgen.media.frames import FrameSink, FrameSource
@@ -27,7 +28,7 @@ from vidgen.media.label_recognition import table_beside
 from vidgen.streets.annotations.writing import AnnotationWriter
 from vidgen.streets.library import fleet
 from vidgen.streets.translation import snapshots
-from vidgen.streets.translation.stream import StreetStream
+from vidgen.streets.translation.steps import DriveSteps
 from vidgen.system import durable
 
 log = logging.getLogger(__name__)
@@ -46,12 +47,12 @@ class Checkpoints:
         num_resumed: how many frames an earlier run has made.
     """
 
-    def __init__(self, output: durable.Output, stream: StreetStream, settings: Any) -> None:
+    def __init__(self, output: durable.Output, steps: DriveSteps, settings: Any) -> None:
         self.folder = output.lock_path.with_suffix(".resume")
         self.num_resumed = self._num_saved = 0
         self._name = output.label
-        self._job = _hash_job(stream.inputs, settings)
-        self._constants = stream.session.library, *fleet.shapes()
+        self._job = _hash_job(steps.inputs, settings)
+        self._constants = steps.session.library, *fleet.shapes()
         self._sha256s: dict[str, str] = {}
 
     def __enter__(self) -> Checkpoints:
@@ -118,9 +119,9 @@ class Checkpoints:
         return self.folder / f"{frame:08d}{suffix}"
 
 
-def write_street(stream: StreetStream, checkpoints: Checkpoints, destination: Destination) -> None:
+def write_street(steps: DriveSteps, checkpoints: Checkpoints, destination: Destination) -> None:
     """Write a street and its annotations, from the last checkpoint on. Both appear together."""
-    main, annotations = stream.inputs.template, destination.annotations
+    main, annotations = steps.inputs.template, destination.annotations
     written_size = main.size
 
     def lay_out(frame: Translated) -> np.ndarray:
@@ -133,26 +134,27 @@ def write_street(stream: StreetStream, checkpoints: Checkpoints, destination: De
         sink = opened.enter_context(destination.sink)
         state = checkpoints.load()
         annotator = annotations and AnnotationWriter(
-            checkpoints.folder / _ANNOTATIONS, stream.session.library.class_names, main, destination.annotation_options
+            checkpoints.folder / _ANNOTATIONS, steps.session.library.class_names, main, destination.annotation_options
         )
         if state is not None:
-            stream.state, annotated, written_size = state
-            log.info("%s: resuming after frame %d of %d", sink.name, stream.num_done, stream.num_frames)
+            steps.state, annotated, written_size = state
+            log.info("%s: resuming after frame %d of %d", sink.name, steps.num_done, steps.num_frames)
             sink.replay(checkpoints.packets(), written_size)
             if annotator:
                 annotator.state = annotated
 
-        with reporting(sink.name, stream.num_frames, destination.report, stream.num_done) as update:
+        with reporting(sink.name, steps.num_frames, destination.report, steps.num_done) as update:
 
             def write_part(length: int | None) -> None:
-                frames, listeners = stream.part(length), (annotator.write if annotator else None, destination.on_frame)
-                write_frames(frames, sink, lay_out=lay_out, report=lambda _: update(stream.num_done), listeners=listeners)
+                frames = pipeline.run(steps.of_part(length))
+                listeners = (annotator.write if annotator else None, destination.on_frame)
+                write_frames(frames, sink, lay_out=lay_out, report=lambda _: update(steps.num_done), listeners=listeners)
 
-            *lengths, rest = stream.part_lengths()
+            *lengths, rest = steps.part_lengths()
             for length in lengths:
                 with checkpoints.recording(sink):
                     write_part(length)
-                checkpoints.save(stream.num_done, (stream.state, annotator and annotator.state, written_size))
+                checkpoints.save(steps.num_done, (steps.state, annotator and annotator.state, written_size))
             write_part(rest)
 
         with durable.together():

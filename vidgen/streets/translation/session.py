@@ -43,7 +43,7 @@ _FPS_TOLERANCE = 0.2
 class StreetSession(Session):
     """A `Session` whose network reads a canvas.
 
-    `draw` plans, paints and generates a frame. For a whole video, `StreetStream` runs the same stages side by side.
+    `draw` plans, paints and generates a frame. For a whole video, `DriveSteps` has the same work as separate steps.
     """
 
     def __init__(

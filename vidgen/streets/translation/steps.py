@@ -1,20 +1,21 @@
-"""Runs a street over a whole video, with a thread for each stage. On the command line, planning gets a process.
+"""The steps of a street over a whole video. On the command line, planning gets a process.
 
     read -> plan -> draw and light -> generate -> (the caller encodes)
 
-The video is made in parts. At the end of each, all stages have come to the same frame and rest, so their state can be saved.
+The video is made in parts. At the end of each, all steps have come to the same frame and rest, so their state can be saved.
+Only reading goes on, since planning looks ahead into the next part.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Hashable, Iterator
-from contextlib import closing
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, NamedTuple
 
 import numpy as np
 
+from vidgen.inference import pipeline
 from vidgen.inference.inputs import FRAMES, Inputs, together
 from vidgen.inference.session import Arrays, as_frame
 from vidgen.inference.streaming import Translated, new_smoother
@@ -37,7 +38,7 @@ from vidgen.types import Size
 FIRST_PART_FRAMES, MAX_PART_FRAMES = 32, 256
 """Parts double in length: little work is lost early on, and later they are as long as the gaps between a video's key frames."""
 _FRAMES_AHEAD = 1
-"""By which a stage may lead the next one. Each frame that waits takes memory."""
+"""By which a step may lead the next one. Each frame that waits takes memory."""
 _PLANS_AHEAD = 12
 """Planning comes in bursts, as when a vehicle gets its body."""
 _FRAMES_BETWEEN_RELEASES = 32
@@ -66,8 +67,8 @@ class _Waiting(NamedTuple):
     classes: RunLengths
 
 
-class StreetStream:
-    """The frames of one video. It must be closed.
+class DriveSteps:
+    """The steps of one video, part by part, and what they carry along. It must be closed.
 
     Args:
         show: see `Model.preview`.
@@ -121,13 +122,14 @@ class StreetStream:
             start += length
         yield None
 
-    def part(self, length: int | None) -> Generator[StreetFrame, None, None]:
-        """Generate the frames of the next part."""
-        with (
-            closing(prefetch(partial(self._plan, self.num_done, length), _PLANS_AHEAD)) as plans,
-            closing(prefetch(partial(self._paint, self.num_done, plans), _FRAMES_AHEAD)) as paintings,
-        ):
-            yield from map(self._generate, paintings)
+    def of_part(self, length: int | None) -> pipeline.Steps:
+        """Return the steps that make the `StreetFrame`s of the next part. They take no items, since planning reads its own."""
+        start = self.num_done
+        return [
+            pipeline.Step(lambda _: self._plan(start, length), _PLANS_AHEAD),
+            pipeline.Step(partial(self._paint, start), _FRAMES_AHEAD),
+            pipeline.each(self._generate),
+        ]
 
     def _read(self, start: int) -> Iterator[tuple[_Waiting, StreetMaps]]:
         is_estimated = isinstance(self.session.canvas.planning.planner, Planner)
@@ -136,7 +138,7 @@ class StreetStream:
             maps = self.session.read_maps({self.session.main_input: main, **dict(zip(further, others, strict=True))})
             yield _Waiting(main.pts, main.duration, RunLengths(maps.labels)), maps
 
-    def _plan(self, start: int, length: int | None) -> Iterator[tuple[_Waiting, Plan]]:
+    def _plan(self, start: int, length: int | None) -> Generator[tuple[_Waiting, Plan], None, None]:
         """Yield the plans of a part. The cache also has the planner as the part leaves it, so that planning can go on."""
         canvas = self.session.canvas
         cache, part = self.inputs.plans, (self._plan_key, start)
@@ -165,7 +167,7 @@ class StreetStream:
         if self._process is not None:
             self.session.canvas.planning.planner = self._process.copy()
 
-    def _paint(self, start: int, plans: Iterator[tuple[_Waiting, Plan]]) -> Iterator[StreetFrame]:
+    def _paint(self, start: int, plans: Iterator[tuple[_Waiting, Plan]]) -> Generator[StreetFrame, None, None]:
         """Yield frames whose pixels are still the canvas's. A drive's own are read only now, so they need not wait in memory."""
         canvas, further = self.session.canvas, self.inputs.further
         if FRAMES not in further:

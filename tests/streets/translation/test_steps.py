@@ -20,7 +20,7 @@ from vidgen.media.cameras import LiveFrame
 from vidgen.media.frames import open_source
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.planning.planner import Planner
-from vidgen.streets.translation import stream
+from vidgen.streets.translation import steps
 
 
 def translate(line):
@@ -35,8 +35,10 @@ def frames_of(path, **options):
 def test_stages_side_by_side_give_the_frames_of_stages_in_series(street_model, drive_file, monkeypatch):
     translation = street_model.translate(drive_file, work_size="input", look_ahead=0.3, weather="rain", light="dusk")
     side_by_side = list(translation)
-    monkeypatch.setattr(stream, "FIRST_PART_FRAMES", 100)
-    monkeypatch.setattr(stream, "prefetch", lambda start, *_: (item for item in start()))
+    monkeypatch.setattr(steps, "FIRST_PART_FRAMES", 100)
+    monkeypatch.setattr(steps, "_PLANS_AHEAD", 0)
+    monkeypatch.setattr(steps, "_FRAMES_AHEAD", 0)
+    monkeypatch.setattr(steps, "prefetch", lambda start, *_: start())
     assert np.array_equal(side_by_side, list(translation))
 
 

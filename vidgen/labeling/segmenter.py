@@ -24,7 +24,13 @@ MAX_FRAMES = 12
 
 
 def train_segmenter(
-    frames: str | Path, label_maps: str | Path, table: LabelTable, *, weights: Path | None = None, seed: int = 0
+    frames: str | Path,
+    label_maps: str | Path,
+    table: LabelTable,
+    *,
+    weights: Path | None = None,
+    seed: int = 0,
+    allow_trim: bool = False,
 ) -> Segmenter:
     """Train a network to find the classes of `label_maps` in images like `frames`.
 
@@ -33,17 +39,19 @@ def train_segmenter(
         label_maps: a label map for each of them.
         table: meaning of their values.
         weights: file of EfficientNet-Lite0, to use in place of ResNet-18.
+        allow_trim: whether frames and maps may differ in length. Their common beginning is then used.
 
     Raises:
-        InputError: they differ in size or numbers, or no pixel has a class.
+        InputError: they differ in length, size or numbers, or no pixel has a class.
         CheckpointError: the network cannot be downloaded.
     """
     real, maps = open_source(frames), open_source(label_maps, kind="labels")
     count = min(real.count(), maps.count())
     check_same_numbers(real.name, real.paths[:count], maps.name, maps.paths[:count])
-    if real.count() != maps.count():
-        log.warning(
-            "%s has %d frames, but %s has %d; the first %d are paired", real.name, real.count(), maps.name, maps.count(), count
+    if real.count() != maps.count() and not allow_trim:
+        raise InputError(
+            f"{maps.name}: has {maps.count()} frames, but {real.name} has {real.count()}",
+            hint=f"`allow_trim` uses the first {count} of both",
         )
     if real.size != maps.size:
         height, width = maps.size

@@ -373,7 +373,9 @@ class Evaluate(ClipTask):
 
         given = files.get("efficientnet_lite0")
         table = find_label_table(self.label_encoding)
-        return train_segmenter(self.target, self.label_maps, table, weights=given.path if given else None)
+        return train_segmenter(
+            self.target, self.label_maps, table, weights=given.path if given else None, allow_trim=self.allow_trim
+        )
 
     def to_json(self, result: Any) -> Any:
         """Scores; of several videos, how many were measured."""

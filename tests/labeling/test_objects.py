@@ -23,6 +23,7 @@ from vidgen.media import labels
 from vidgen.media.frames import open_sink, open_source
 from vidgen.media.images import write_png
 from vidgen.media.imaging.masks import overlap
+from vidgen.models.weights import hub
 from vidgen.models.weights.files import read_weights
 from vidgen.models.weights.sam import Proposal
 
@@ -203,7 +204,7 @@ def test_prompts_of_one_name_and_frame_are_one_object(clip):
         ("--click car:5,5@8f", "has 8 frames"),
         ("--click car:5,5 --at 3f", "add the time to the click or box"),
         ("--click car:5,5 --not car:9,9@1f", "same name and time"),
-        ("--click car:20,34 --click bus:21,34", "the same object"),
+        ("--click car:20,34 --click bus:21,34 --method head", "the same object"),
         ("--box car:50,30,20,20", "not a width and a height"),
         ("--box car:0,0,96,64", "no object at that place"),
     ],
@@ -283,9 +284,20 @@ def test_a_stroke_stands_for_the_object_under_it(clip):
     assert overlap(found.classes == 1, scene(0)[1] == 2) > 0.9
 
 
+def test_offline_a_click_is_refused_and_a_painted_dot_too(clip, tmp_path, capsys):
+    assert cli.main(["label", str(clip), "--click", "ball:29,34@3f", "-o", str(tmp_path / "out.mkv")]) != 0
+    assert "needs SAM" in capsys.readouterr().err
+    assert not list(tmp_path.iterdir())
+    dot = np.zeros(scene(3)[1].shape, bool)
+    dot[33:36, 28:31] = True
+    with pytest.raises(hub.OfflineError, match="needs SAM"):
+        Outliner(None, clicks_need_sam=True).outline(Embedding(scene(3)[0]), Prompt(paint=dot))
+
+
 @pytest.mark.long
-def test_offline_a_click_is_followed_by_the_head_after_one_warning(clip, caplog):
-    labeling = vidgen.label(clip, clicks=["ball:29,34@3f"])
+def test_offline_a_box_is_followed_by_the_head_after_one_warning(clip, caplog):
+    x, y, width, height = cv2.boundingRect((scene(3)[1] == 2).view(np.uint8))
+    labeling = vidgen.label(clip, boxes=[f"ball:{x - 2},{y - 2},{x + width + 2},{y + height + 2}@3f"])
     assert min(overlap(frame.classes == 1, scene(frame.index)[1] == 2) for frame in labeling) > 0.8
     assert (labeling.summary()["method"], ["HF_HUB_OFFLINE" in line for line in caplog.messages]) == ("head", [True])
 

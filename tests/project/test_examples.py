@@ -55,7 +55,7 @@ LONG = tuple(
         *("evaluate", "deflicker", "class-scores", "translate street"),
     )
 )
-NEED_DOWNLOADS = re.compile(r"^vidgen label .*--street")
+NEED_DOWNLOADS = re.compile(r"^vidgen label .*--(street|click)")
 SHORT_STAGE = "{epochs: 1, decay_epochs: 0, clip_frames: 2}"
 SHORT_RUN = (
     f"--set 'model.schedules=[{SHORT_STAGE}, {SHORT_STAGE}]' train.steps_per_epoch=1 train.batch_size=1 train.micro_batch_size=1"

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from pathlib import Path
 from typing import Any, get_args
@@ -237,7 +237,7 @@ def label(
         clicks, outside: points on an object and beside it, such as `car:410,220@0f`.
         boxes: around an object, such as `car:300,100,620,290@1.5s`.
         method: `sam` tracks objects, `dinov2` teaches a head, and `head` needs only ResNet-18. `auto` takes the first for
-            objects, the second for scenes, and the third if their download fails.
+            objects, the second for scenes, and the third if their download fails, except for clicks.
         find: objects by their English names: `dog` is the most prominent one, `dogs` and `all red cars` are every one.
         device: of the pretrained networks, such as `cuda`.
 
@@ -403,7 +403,9 @@ def first_outlines(
 
 
 def _outliner(method: Method) -> Outliner:
-    return Outliner.load() if method == "auto" else Outliner(hub.load(hub.SAM) if method == "sam" else None)
+    if method == "auto":
+        return replace(Outliner.load(), clicks_need_sam=True)
+    return Outliner(hub.load(hub.SAM) if method == "sam" else None)
 
 
 def _with_objects(

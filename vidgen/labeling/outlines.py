@@ -51,9 +51,14 @@ class Embedding:
 
 @dataclass(frozen=True)
 class Outliner:
-    """Outlines objects; with GrabCut if `sam` is None."""
+    """Outlines objects; with GrabCut if `sam` is None.
+
+    Attributes:
+        clicks_need_sam: whether a click without a box is refused then. GrabCut finds only a speck of its color.
+    """
 
     sam: Sam | None
+    clicks_need_sam: bool = False
 
     @classmethod
     def load(cls) -> Outliner:
@@ -70,16 +75,29 @@ class Outliner:
         return Embedding(pixels, None if self.sam is None else self.sam.embed(pixels, _SIDE))
 
     def outline(self, frame: Embedding, prompt: Prompt) -> np.ndarray:
-        """The object, bool [H,W]; empty if there is none."""
+        """The object, bool [H,W]; empty if there is none.
+
+        Raises:
+            OfflineError: see `clicks_need_sam`.
+        """
         if prompt.paint is not None:
             return self._under_paint(frame, prompt.paint, prompt.points)
         if prompt.box is None and not any(is_inside for _, _, is_inside in prompt.points):
             return np.zeros(frame.pixels.shape[:2], bool)
+        if prompt.box is None:
+            self._check_click()
         mask = self._masks(frame, prompt)[0]
         if self.sam is not None and len(prompt.points) + (prompt.box is not None) > 1 and prompt.points[-1][2]:
             # A further click on the object only adds. SAM itself may take two clicks for the small thing that joins them.
             mask = mask | self.outline(frame, replace(prompt, points=prompt.points[:-1]))
         return mask
+
+    def _check_click(self) -> None:
+        if self.sam is None and self.clicks_need_sam:
+            raise hub.OfflineError(
+                f"a click or a painted dot needs SAM to find its object, but {hub.SAM.repository} is not on this machine",
+                hint="run 'vidgen models download' online; or draw a `box` around the object, or paint all of it",
+            )
 
     def _masks(self, frame: Embedding, prompt: Prompt) -> list[np.ndarray]:
         """What a prompt may mean, the largest first: a click on a shirt means the person."""
@@ -93,6 +111,8 @@ class Outliner:
         fit, is_dot = alignment(paint, frame.pixels), paint.mean() < _DOT
         is_mark = is_dot or is_stroke(paint)
         if is_mark and (self.sam is not None or fit < _EXACT):
+            if is_dot:
+                self._check_click()
             masks = self._masks(frame, Prompt([*points_on(paint, 1 if is_dot else _STROKE_POINTS), *points]))
             is_object = any(overlap(mask, paint) > _SAME_SHAPE for mask in masks)  # a small or thin one, filled in
             return paint if is_object or masks[0].sum() < paint.sum() else masks[0]

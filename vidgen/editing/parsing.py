@@ -11,7 +11,7 @@ from typing import Protocol, get_args
 import numpy as np
 
 from vidgen.editing import shapes
-from vidgen.editing.options import EditOptions, EffectOptions, object_names
+from vidgen.editing.options import EditOptions, EffectOptions, object_names, obscured_names
 from vidgen.editing.overlaps import AND, classes_of
 from vidgen.errors import ConfigError, InputError
 from vidgen.labeling.overpainting import BACKGROUND
@@ -94,10 +94,16 @@ def parse_obscurings(options: EffectOptions, editable: Editable) -> list[Obscuri
     """The objects to blur and to pixelate.
 
     Raises:
-        ConfigError, InputError: as for `parse_edit`.
+        ConfigError, InputError: as for `parse_edit`; or no frame shows any of them, so that nothing would be hidden.
     """
     parser = _Parser(editable)
-    return [parser.obscuring(style, text) for style in get_args(ObscuringStyle) for text in getattr(options, style)]
+    items = [parser.obscuring(style, text) for style in get_args(ObscuringStyle) for text in getattr(options, style)]
+    if items and not any(parser.is_shown(item.area) for item in items):
+        raise InputError(
+            f"{', '.join(obscured_names(options))}: no label map shows it, so nothing would be hidden",
+            hint="without edits, the command lists the classes of the maps",
+        )
+    return items
 
 
 def check_syntax(options: EditOptions, effects: EffectOptions, clip: FrameSource) -> None:
@@ -186,7 +192,8 @@ class _Parser:
         if self._is_still and change == "move":  # without time, moves are steps
             key = Key(tuple(np.add(item.at(change, 0), key.values).tolist()))
         elif any(other.time == key.time for other in item.keys.get(change, ())):
-            log.warning("%s: replaces an earlier key frame at the same time", text)
+            hint = "combine both values" if self._is_still else "give each value its own time, such as @0s and @2s"
+            raise ConfigError(f"`{change}` {text}: this object already has such a value at that time", hint=hint)
         self.objects[selection] = _with_key(item, change, key)
 
     def obscuring(self, style: ObscuringStyle, text: str) -> Obscuring:
@@ -218,13 +225,16 @@ class _Parser:
     def selection(self, name: str, where: str) -> Selection:
         """The object with a name, which is reported if no frame shows it."""
         selection = self._named(name, where)
-        if any(selection.mask(self._scene.maps(index)).any() for index in range(self._scene.num_frames)):
+        if self.is_shown(selection):
             return selection
         for change in self.new_classes:
             if isinstance(change.area, Selection) and selection.instances == (change.instance,):
                 return change.area  # named by the id that it is about to get
         self._editable.report_absent(name)
         return selection
+
+    def is_shown(self, selection: Selection) -> bool:
+        return any(selection.mask(self._scene.maps(index)).any() for index in range(self._scene.num_frames))
 
     def _named(self, name: str, where: str) -> Selection:
         names = self._editable.table.names

@@ -11,12 +11,12 @@ import pytest
 import vidgen
 from tests.scenes import clip, error
 from vidgen.app import cli
-from vidgen.editing.clips import open_editor
+from vidgen.editing.clips import open_editor, table_of
 from vidgen.errors import ConfigError, InputError, OutputError
 from vidgen.media.frames import open_sink, open_source
 from vidgen.media.imaging.masks import overlap
 from vidgen.media.labels import LabelTable
-from vidgen.media.places import overwriting, result_beside
+from vidgen.media.places import overwriting, result_beside, table_path
 from vidgen.models.scene.edits import Edit, Key, ObjectEdit
 from vidgen.system import durable
 
@@ -120,6 +120,7 @@ def test_a_model_repaints():
         ({"remove": "bus"}, ConfigError, "no class 'bus'; known are road, car"),
         ({"remove": "background"}, ConfigError, "cannot remove the background"),
         ({"blur": "background"}, ConfigError, "expected an object"),
+        ({"move": ["car:9,0", "car:0,9"]}, ConfigError, "already has such a value"),
         ({"blur": "car:1"}, ConfigError, "between 2 and 1000 pixels"),
         ({"pixelate": "car:big"}, ConfigError, "expected OBJECT, OBJECT:PIXELS"),
         ({"background": "bleu"}, ConfigError, "no such file; expected blur, a color"),
@@ -162,6 +163,13 @@ def test_frames_that_stay_uncovered_are_named(caplog):
     write("gaps.mkv", LABELS * np.array([1, 1, 0, 0, 0, 0], np.uint8)[:, None, None], kind="labels")
     vidgen.edit("clip.mkv", "out/", labels="gaps.mkv", blur="1")
     assert "nothing is blurred or pixelated in frames 2-5, where" in caplog.text
+
+
+def test_a_blur_that_would_hide_nothing_is_refused():
+    write("late.mkv", LABELS * np.array([0, 0, 0, 1, 1, 1], np.uint8)[:, None, None], kind="labels")
+    durable.write_json(table_path("late.mkv"), table_of("clip.labels.mkv").to_dict())
+    with pytest.raises(InputError, match="nothing would be hidden"):
+        vidgen.edit("clip.mkv[0:2]", "out/", labels="late.mkv[0:2]", blur="car")
 
 
 def test_a_background_becomes_a_color_or_a_repeated_clip():

@@ -65,10 +65,8 @@ _STREET_KEYWORDS = (
 OPTION_KEYWORDS = {
     **{field.name: field.name for field in fields(Options) if field.name != "inverted"},  # that one is a keyword of `Model.open`
     "look_ahead": "look_ahead_seconds",
-    "steady": "smoothing",
-    "look": "style",
 }
-"""The keywords of `Model.translate` that set an option; the last two are those of 0.1."""
+"""The keywords of `Model.translate` that set an option."""
 
 
 def refuse_options(model: Path, **given: Any) -> None:

@@ -16,6 +16,7 @@ from flow.files import read_flow, write_flow
 from flow.synthetic import Scenes
 from vidgen.app.cli import progress as displays
 from vidgen.app.commands import flow as command
+from vidgen.data.street_pairs import held_out_pairs
 from vidgen.errors import InputError, OutputError
 from vidgen.evaluation.flow_table import as_text, table
 from vidgen.media.frames import open_sink, open_source
@@ -91,7 +92,7 @@ def test_occlusion_that_cannot_be_written_is_refused_before_any_work(clip, tmp_p
 def test_the_table_holds_every_engine_on_every_set():
     pytest.importorskip("skimage")
     engines = ("dis-fast", "learned")
-    result = table(engines, motorcycle=True, num_streets=1, num_scenes=2)
+    result = table(engines, motorcycle=True, streets=held_out_pairs(1), num_scenes=2)
     assert list(result["scores"]) == ["street frames", "street labels", "street lines", "flat layers", "motorcycle"]
     assert all(list(scores) == list(engines) for scores in result["scores"].values())
     assert result["behaviour"]["dis-fast"]["still_pixels"] == 0
@@ -240,7 +241,7 @@ def test_an_engine_that_is_two_pixels_off_somewhere_is_wrong_beyond_one_pixel_th
     assert scores["milliseconds"] > 0
 
 
-TINY = {"num_steps": 2, "batch_size": 1, "height": 48, "width": 64, "warmup_steps": 1, "checkpoint_every_steps": 1}
+TINY = {"steps": 2, "batch_size": 1, "height": 48, "width": 64, "warmup_steps": 1, "checkpoint_every_steps": 1}
 
 
 @pytest.mark.long
@@ -263,7 +264,7 @@ def test_measured_pairs_go_to_the_training_log_and_steps_to_the_shared_display(c
     caplog.set_level(logging.INFO)
     monkeypatch.setattr(displays, "SECONDS_BETWEEN_LINES", 0.0)
     with progress.shown_on(displays.Lines()):
-        command.train(tmp_path / "run", measure=tmp_path / "set", **{**TINY, "num_steps": 1})
+        command.train(tmp_path / "run", measure=tmp_path / "set", **{**TINY, "steps": 1})
     entry = json.loads((tmp_path / "run/log.jsonl").read_text())
     assert entry["endpoint_error_mine"] > 0
     measured, follows = [record.message for record in caplog.records if record.message.startswith(("step", "training"))]

@@ -6,9 +6,9 @@ import os
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, ExitStack
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal
+from typing import TYPE_CHECKING, Annotated, Any, Literal
 
-from pydantic import BeforeValidator, Field
+from pydantic import Field
 
 from vidgen.app.commands.functions import call
 from vidgen.errors import ConfigError, InputError, printable
@@ -27,15 +27,8 @@ _FIRST_STREET_FRAME, _PAIRS_PER_STREET = 30, 3
 _FLOW_SUFFIXES = (".flo", ".pfm")
 
 
-def _today(precision: str) -> str:
-    """Convert the precision names of earlier releases."""
-    return {"float32": "fp32", "bfloat16": "bf16"}.get(precision, precision)
-
-
 class EngineTask(Task):
     """Options for the flow engine."""
-
-    former: ClassVar = {"weights": "engine_weights", "output": "out"}
 
     engine: Annotated[str, Option("NAME")] = "dis"
     """dis, dis-fast, farneback, learned or raft-*."""
@@ -224,7 +217,6 @@ class Table(Task):
     """Compare the accuracy, robustness and speed of flow engines."""
 
     examples = "vidgen flow table --middlebury middlebury --engine dis,learned --num-streets 1"
-    former: ClassVar = {"weights": "engine_weights"}
 
     engine: Annotated[str, Option("A,B")] = "dis,dis-fast,farneback,learned"
     """Engines to compare."""
@@ -266,9 +258,8 @@ class Train(Task):
     """Train the flow network, or continue training it."""
 
     examples = "vidgen flow train -o runs/flow --textures photos --measure middlebury"
-    former: ClassVar = {"folder": "out", "initial": "init", "measure_on": "measure", "num_steps": "steps"}
 
-    out: Annotated[Path, Option(also="-o")]
+    out: Annotated[Path, Option(also="-o")] = Path("runs/flow")
     """Run folder; training continues if it has a run, or with -y starts again."""
     textures: Path | None = None
     """Photos used as textures for the synthetic scenes."""
@@ -296,7 +287,7 @@ class Train(Task):
     """Pairs per step."""
     learning_rate: Annotated[float, Field(gt=0)] = 8e-4
     """Peak learning rate."""
-    precision: Annotated[Literal["fp32", "bf16"], BeforeValidator(_today)] = "fp32"
+    precision: Literal["fp32", "bf16"] = "fp32"
     """Precision of the arithmetic."""
     device: Annotated[str, Option("cpu|cuda[:N]|mps")] = "cpu"
     """Compute device."""
@@ -371,7 +362,7 @@ class Train(Task):
         return fine_tune(self.out, config, clip, **options)
 
 
-# Functions for these commands; options have current or 0.2 names.
+# Functions for these commands.
 
 
 def estimate(first: str | Path, second: str | Path | None = None, **options: Any) -> dict[str, Any]:
@@ -395,10 +386,10 @@ def train(folder: str | Path, **options: Any) -> dict[str, Any]:
 
     from flow.train import TrainConfig
 
-    own = {name: value for name, value in options.items() if Train.former.get(name, name) in Train.options()}
+    own = {name: value for name, value in options.items() if name in Train.options()}
     further = {name: value for name, value in options.items() if name not in own}
     known = [field.name for field in fields(TrainConfig)]
     unknown = next((name for name in further if name not in known), None)
     if unknown is not None:
         raise InputError(f"{unknown}: not a setting of flow training; known are {', '.join(known)}")
-    return Train.of(folder=folder, **own).train(**further)
+    return Train(out=folder, **own).train(**further)

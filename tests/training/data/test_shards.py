@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import io
 import json
 import tarfile
 from fractions import Fraction
@@ -206,15 +205,3 @@ def test_packing_refuses_what_training_would_and_replaces_nothing(tmp_path: Path
         pack(root, tmp_path / "shards")
     with pytest.raises(InputError, match="already packed"):
         pack(pack(root, tmp_path / "packed") and tmp_path / "packed", tmp_path / "again")
-
-
-def test_a_header_is_what_the_standard_library_writes() -> None:
-    class Sink(io.BytesIO):
-        def sync(self) -> None: ...
-
-    ours = Sink()
-    tar = shards._Tar(ours)  # type: ignore[arg-type]
-    tar.add_bytes("a.json", b"{}")
-    info = tarfile.TarInfo("a.json")
-    info.size = 2
-    assert ours.getvalue()[:512] == info.tobuf(tarfile.USTAR_FORMAT)

@@ -8,9 +8,11 @@ index) and results are identical after resuming or with more processes. Files ar
 from __future__ import annotations
 
 import hashlib
+import io
 import json
 import re
 import shutil
+import tarfile
 import tempfile
 import threading
 import weakref
@@ -32,10 +34,6 @@ from vidgen.system import durable, progress
 
 INDEX = "index.jsonl"
 FORMAT = 1
-_BLOCK = 512
-_MOST_BYTES = 8**11 - 1
-"""Largest size of a file in a tar header."""
-_COPY_BYTES = 8 << 20
 _SCRATCH_BYTES = 1 << 30
 _SMALL_BYTES = 1 << 20
 
@@ -73,68 +71,21 @@ class Entry:
 # -- writing ---------------------------------------------------------------------------------------------------------------
 
 
-class _Tar:
-    """A tar file that grows by whole files; see the POSIX ustar format."""
+def _add_file(tar: tarfile.TarFile, name: str, path: Path) -> tuple[int, int, str]:
+    """Add a file; returns its offset, length and SHA-256.
 
-    def __init__(self, lines: durable.Appender) -> None:
-        self._file = lines
-        self.num_bytes = 0
-
-    def add(self, name: str, path: Path) -> tuple[int, int, str]:
-        """Add a file; returns its offset, length and SHA-256.
-
-        Raises:
-            InputError: it cannot be read, is too long, or changes during copying.
-        """
-        try:
-            size = path.stat().st_size
-            digest = hashlib.sha256()
-            offset, copied = self._begin(name, size), 0
-            with open(path, "rb") as file:
-                while chunk := file.read(_COPY_BYTES):
-                    digest.update(chunk)
-                    copied += len(chunk)
-                    self._write(chunk)
-        except OSError as error:
-            raise paths.unreadable(path, error) from error
-        if copied != size:
-            raise InputError(f"{paths.display(path)}: changed during packing")
-        self._pad()
-        return offset, size, digest.hexdigest()
-
-    def add_bytes(self, name: str, data: bytes) -> None:
-        """Add a small file."""
-        self._begin(name, len(data))
-        self._write(data)
-        self._pad()
-
-    def finish(self) -> None:
-        """Write the two empty blocks at the end."""
-        self._write(bytes(2 * _BLOCK))
-
-    def _begin(self, name: str, size: int) -> int:
-        if size > _MOST_BYTES:
-            raise InputError(f"{name}: is {size / 2**30:.1f} GiB; the limit for a file in a tar shard is 8 GiB")
-        fields = (
-            name.encode("ascii").ljust(100, b"\x00"),
-            *(b"%07o\x00" % number for number in (0o644, 0, 0)),  # mode, user, group
-            *(b"%011o\x00" % number for number in (size, 0)),  # and time, none
-            b" " * 8,  # for the checksum
-            b"0".ljust(101, b"\x00"),
-            b"ustar\x00",
-            b"00",
-        )
-        header = b"".join(fields).ljust(_BLOCK, b"\x00")
-        header = header[:148] + b"%06o\x00 " % sum(header) + header[156:]
-        self._write(header)
-        return self.num_bytes
-
-    def _pad(self) -> None:
-        self._write(bytes(-self.num_bytes % _BLOCK))
-
-    def _write(self, data: bytes) -> None:
-        self._file.write(data)
-        self.num_bytes += len(data)
+    Raises:
+        InputError: it cannot be read, or changes during copying.
+    """
+    paths.check_file(path)
+    before, member = path.stat(), tarfile.TarInfo(name)
+    member.size, digest = before.st_size, durable.fingerprint(path).sha256
+    with open(path, "rb") as file:
+        tar.addfile(member, file)
+    if path.stat().st_mtime_ns != before.st_mtime_ns:
+        raise InputError(f"{paths.display(path)}: changed during packing")
+    padding = -member.size % tarfile.BLOCKSIZE
+    return tar.offset - padding - member.size, member.size, digest
 
 
 def pack(
@@ -173,15 +124,14 @@ def pack(
         with progress.task(f"packing {root.name}", len(names)) as report:
             while left:
                 number = totals["shards"]
-                with durable.appending(folder / _shard_name(int(number))) as growing:
-                    tar = _Tar(growing)
-                    while left and (tar.num_bytes == 0 or tar.num_bytes + _size_of(roles, left[0][1]) <= max_bytes):
+                shard = folder / _shard_name(int(number))
+                with tarfile.open(shard, "x") as tar:
+                    while left and (tar.offset == 0 or tar.offset + _size_of(roles, left[0][1]) <= max_bytes):
                         index, name = left.pop(0)
                         lines.append(json.dumps(_add(tar, int(number), index, name, roles)))
                         report(index + 1)
-                    tar.finish()
                 totals["shards"] += 1
-                totals["megabytes"] += tar.num_bytes / 2**20
+                totals["megabytes"] += shard.stat().st_size / 2**20
         sizes = [(folder / _shard_name(number)).stat().st_size for number in range(int(totals["shards"]))]
         header = {"format": FORMAT, "samples": len(names), "roles": list(roles), "settings": dict(settings), "bytes": sizes}
         durable.operations.write(folder / INDEX, "".join(f"{line}\n" for line in (json.dumps(header), *lines)).encode())
@@ -198,10 +148,10 @@ def _files_of(where: str | Path) -> list[Path]:
 
 def _size_of(roles: Mapping[str, Mapping[str, str | Path]], name: str) -> int:
     files = [file for found in roles.values() if name in found for file in _files_of(found[name])]
-    return sum(file.stat().st_size + 2 * _BLOCK for file in files)
+    return sum(file.stat().st_size + 2 * tarfile.BLOCKSIZE for file in files)
 
 
-def _add(tar: _Tar, shard: int, index: int, name: str, roles: Mapping[str, Mapping[str, str | Path]]) -> dict[str, Any]:
+def _add(tar: tarfile.TarFile, shard: int, index: int, name: str, roles: Mapping[str, Mapping[str, str | Path]]) -> dict[str, Any]:
     """Add a sample and return its index entry."""
     key = f"{index:08d}-{re.sub(r'[^A-Za-z0-9_-]+', '-', name)[:32]}".rstrip("-")
     entries: dict[str, Any] = {}
@@ -215,7 +165,7 @@ def _add(tar: _Tar, shard: int, index: int, name: str, roles: Mapping[str, Mappi
         for number, path in enumerate(source.paths):
             count = f"{number:06d}." if len(source.paths) > 1 else ""
             inside = f"{key}.{role}.{count}{path.suffix[1:].lower()}"
-            members.append([inside, *tar.add(inside, path)])
+            members.append([inside, *_add_file(tar, inside, path)])
         entries[folder] = {
             "members": members,
             "files": [path.name for path in source.paths],
@@ -229,7 +179,9 @@ def _add(tar: _Tar, shard: int, index: int, name: str, roles: Mapping[str, Mappi
         "name": name,
         "roles": {folder: {k: v for k, v in entry.items() if k != "members"} for folder, entry in entries.items()},
     }
-    tar.add_bytes(f"{key}.json", json.dumps(about).encode())
+    member, content = tarfile.TarInfo(f"{key}.json"), json.dumps(about).encode()
+    member.size = len(content)
+    tar.addfile(member, io.BytesIO(content))
     return {"name": name, "shard": shard, "roles": entries}
 
 

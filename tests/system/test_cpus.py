@@ -62,9 +62,8 @@ def test_the_memory_of_a_container_or_job_is_known(tmp_path, groups, files, expe
     assert control_groups.memory(groups, _groups(tmp_path, files)) == expected
 
 
-def test_available_memory_is_known_without_proc_and_within_the_limit_of_a_job(monkeypatch):
-    monkeypatch.setattr(control_groups, "text_of", lambda _: "")
-    assert available_megabytes() == os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") >> 20
+def test_available_memory_is_within_the_limit_of_a_job(monkeypatch):
+    assert 0 < available_megabytes() <= os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") >> 20
     monkeypatch.setattr(control_groups, "memory", lambda _: 300 << 20)
     assert available_megabytes() == 300
 

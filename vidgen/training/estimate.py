@@ -4,11 +4,9 @@ from __future__ import annotations
 
 import copy
 import math
-import os
-import sys
-from pathlib import Path
 from typing import Any
 
+import psutil
 import torch
 from torch import Tensor
 
@@ -84,13 +82,6 @@ def _activation_bytes(translator: Translator[Any], stage: Stage, batch: Batch, r
     return saved // 2 if runtime.use_bf16 else saved
 
 
-def available_megabytes() -> int | None:
-    """Memory that is available to a program, within the limit of its container or job; None if the system does not say.
-
-    Only Linux says how much is free. Elsewhere, this is all the memory of the machine.
-    """
-    lines = control_groups.text_of(Path("/proc/meminfo")).splitlines()
-    free = next((1024 * int(line.split()[1]) for line in lines if line.startswith("MemAvailable:")), None)
-    if sys.platform != "win32" and free is None and "SC_PHYS_PAGES" in os.sysconf_names:
-        free = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
-    return None if free is None else int(min(free, control_groups.memory(control_groups.own()))) >> 20
+def available_megabytes() -> int:
+    """Memory that is available to a program, within the limit of its container or job."""
+    return int(min(psutil.virtual_memory().available, control_groups.memory(control_groups.own()))) >> 20

@@ -9,8 +9,9 @@ import socket
 import subprocess
 import sys
 import time
-from pathlib import Path
 from typing import Any
+
+import psutil
 
 from vidgen.errors import ConfigError, Terminated, TrainingError
 from vidgen.system import cpus
@@ -95,18 +96,9 @@ def _wait(agent: subprocess.Popen[bytes], patience: float) -> int:
 def _has_children(process: int) -> bool:
     """Whether a process has running child processes; True if the system does not say."""
     try:
-        children = Path(f"/proc/{process}/task/{process}/children").read_text().split()
-    except OSError:
+        return any(child.status() != psutil.STATUS_ZOMBIE for child in psutil.Process(process).children())
+    except psutil.Error:
         return True
-    return any(_lives(child) for child in children)
-
-
-def _lives(process: str) -> bool:
-    """Whether a process is running, and not a zombie."""
-    try:
-        return Path(f"/proc/{process}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
-    except OSError:
-        return False
 
 
 def addresses_of(rendezvous: str) -> tuple[str, str]:

@@ -58,7 +58,7 @@ def test_wrong_forms_start_nothing(studio: str) -> None:
 
     png = images.encode_png(smooth_frames(1)[0])
     name = json.loads(ask(studio, "api/pictures?name=My%20lake.png", data=png, method="POST")[2])["id"]
-    assert name == "my-lake-1.png"
+    assert name == "my-lake.png"
     assert start("sample") == (400, "Image: choose an image")
     assert start("sample", image="../../secret.png")[0] == 400
     assert start("sample", image=name, num_samples=0)[0] == 400
@@ -79,7 +79,7 @@ def test_a_form_takes_a_clip_and_several_painted_frames(tmp_path: Path) -> None:
         assert ask(address, "api/commands/keyframes", data=form, **{"Content-Type": "application/json"})[0] == 200
         until(lambda: b'"running"' not in ask(address, "api/pictures")[2])
         found = json.loads(ask(address, "api/pictures")[2])
-    assert found["results"] == ["clip-1-keyframes-1.mp4"], found
+    assert found["results"] == ["clip-keyframes.mp4"], found
 
 
 def picture(address: str, wishes: dict[str, object], size: int = 64) -> bytes:

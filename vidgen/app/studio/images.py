@@ -16,6 +16,7 @@ from vidgen.app.studio.projects import check_clip_name
 from vidgen.app.studio.state import Studio
 from vidgen.app.studio.uploads import received
 from vidgen.errors import InputError
+from vidgen.media import places
 from vidgen.media.frames import open_source
 from vidgen.system import durable
 from vidgen.system.tasks import ClipTask
@@ -49,7 +50,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         def add(uploaded: Path) -> str:
             open_source(uploaded).read(0, 1)
             given.mkdir(parents=True, exist_ok=True)
-            with durable.replacing(target := _free(given, stem, uploaded.suffix)) as temporary:
+            with durable.replacing(target := places.free(given / f"{stem}{uploaded.suffix}")) as temporary:
                 shutil.copyfile(uploaded, temporary)
             return target.name
 
@@ -75,7 +76,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
             raise InputError(f"{missing}: choose an image")
         results.mkdir(parents=True, exist_ok=True)
         source, is_clip = Path(next(iter(files.values()))[0]), issubclass(kind, ClipTask)
-        out = _free(results, f"{source.stem}-{name}"[:70], ".mp4" if is_clip else ".png")
+        out = places.free(results / (f"{source.stem}-{name}"[:70] + (".mp4" if is_clip else ".png")))
         paths = {word: tuple(found) if is_clip and fields[word]["is_main"] else Path(found[0]) for word, found in files.items()}
         task = kind(**options | paths, out=out)
         task.check()
@@ -97,10 +98,3 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
     def stop() -> dict[str, Any]:
         studio.jobs.stop(FOLDER)
         return {}
-
-
-def _free(folder: Path, stem: str, suffix: str) -> Path:
-    number = 1
-    while (folder / f"{stem}-{number}{suffix}").exists():
-        number += 1
-    return folder / f"{stem}-{number}{suffix}"

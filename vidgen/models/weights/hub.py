@@ -6,7 +6,6 @@ To add one, declare a `Network` with the function that builds it, and list it in
 from __future__ import annotations
 
 import functools
-import hashlib
 import io
 import logging
 import os
@@ -293,8 +292,7 @@ def _stamp_path(checksum: str) -> Path:
 @functools.cache
 def _sha256(file: Path, _version: str) -> str:
     """Each version of a file is read once."""
-    with file.open("rb") as stream:
-        return hashlib.file_digest(stream, "sha256").hexdigest()
+    return durable.fingerprint(file).sha256
 
 
 def _cached(network: Network[Any], name: str) -> Path:

@@ -6,10 +6,10 @@ A message states the location (file and key), the value found, and the expected 
 from __future__ import annotations
 
 import os
+import shlex
 import unicodedata
 
 from flow.errors import FlowError
-from vidgen.system.platforms import quoted
 
 DISTRIBUTION = "vidgen-toolkit"
 """Name of the distribution for pip; the package and the command are named vidgen."""
@@ -57,7 +57,7 @@ def _says_no_memory(error: BaseException | None) -> bool:
 
 def install_hint(extra: str) -> str:
     """The command that installs an optional extra of vidgen, such as "track"; see pyproject.toml."""
-    return f"pip install {quoted(f'{DISTRIBUTION}[{extra}]')}"
+    return f"pip install {shlex.quote(f'{DISTRIBUTION}[{extra}]')}"
 
 
 class VidgenError(Exception):

@@ -9,8 +9,10 @@ import shlex
 import signal
 import sys
 import threading
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import IO, TYPE_CHECKING, Any
+
+from vidgen.errors import printable
 
 if TYPE_CHECKING:
     from subprocess import Popen
@@ -30,18 +32,33 @@ _BY_INPUT = "_VIDGEN_INTERRUPT_BY_INPUT"
 
 
 def quoted(text: str | os.PathLike[str]) -> str:
-    """A word for a command that the user may paste into a shell. cmd.exe knows no single quotes.
+    """A word for a command that the user may paste into a shell. `shlex.quote` alone does not serve cmd.exe or PowerShell.
 
-    A `Path` that would be taken for an option gets `./` in front.
+    The word is printable, and holds nothing that the command line takes for a parameter in backticks. A `Path` that would be taken
+    for an option or a list gets `./` in front.
     """
     word = os.fspath(text)
-    if isinstance(text, os.PathLike) and word.startswith("-") and word != "-":
+    if isinstance(text, os.PathLike) and word.startswith(("-", "@")) and word != "-":
         word = f"./{word}"
-    if sys.platform != "win32":
-        return shlex.quote(word)
+    return _quoted_for_windows(word) if sys.platform == "win32" else _quoted_for_posix(word)
+
+
+def _quoted_for_posix(word: str) -> str:
+    if printable(word) == word:
+        return shlex.quote(word).replace("`", "`''")
+    return "$'" + _escaped(word, "\\'`!", lambda letter: "".join(f"\\x{byte:02x}" for byte in os.fsencode(letter))) + "'"
+
+
+def _escaped(word: str, special: str, escape: Callable[[str], str]) -> str:
+    return "".join(escape(letter) if letter in special or printable(letter) != letter else letter for letter in word)
+
+
+def _quoted_for_windows(word: str) -> str:
+    if printable(word) != word or "`" in word:  # only PowerShell can spell these
+        return '"' + _escaped(word, '$`"“”„', lambda letter: f"$([char]::ConvertFromUtf32({ord(letter)}))") + '"'
     if re.fullmatch(r"[\w+:./\\-]+", word):
         return word
-    if re.search(r'[$`"%!]|\\$', word):  # special even in double quotes; only PowerShell can take these
+    if re.search(r'[$"%!]|\\$', word):  # special even in double quotes; only PowerShell can take these
         return "'" + re.sub("(['‘’‚‛])", r"\1\1", word) + "'"
     return f'"{word}"'
 
@@ -60,23 +77,9 @@ def is_closed_pipe(error: Exception) -> bool:
 
 def is_running(process: int) -> bool:
     """Whether a process of this number may exist."""
-    if sys.platform == "win32":  # where os.kill would end it
-        may_query, no_such_number = 0x1000, 87
-        try:
-            handle = _winapi.OpenProcess(may_query, False, process)
-        except (OSError, OverflowError) as error:
-            return getattr(error, "winerror", None) != no_such_number
-        try:
-            return _winapi.GetExitCodeProcess(handle) == _winapi.STILL_ACTIVE
-        finally:
-            _winapi.CloseHandle(handle)
-    try:
-        os.kill(process, 0)
-    except ProcessLookupError:
-        return False
-    except (OSError, OverflowError):
-        return True
-    return True
+    import psutil  # every command loads this module, and few ask
+
+    return psutil.pid_exists(process)
 
 
 def signal_self(number: int) -> None:

@@ -186,13 +186,14 @@ def command_for(name: str, kind: type[Task], run: Callable[[Task], Any], activit
         given = {word: value for word, value in values.items() if value is not None}
         context = click.get_current_context()
         screen = context.ensure_object(Screen)
+        spell = functools.partial(as_typed, kind, given=str(given))
         try:
             task = kind(**given)
             # Click fills in the defaults, but a task may need to know what the user has set, as it does in Python.
             task.model_fields_set.difference_update(option.name for option in parameters if not is_given(context, option))
             if not screen.json and sys.stdout.isatty():
                 task = task.for_terminal()
-            screen.spell = functools.partial(as_typed, kind)
+            screen.spell = spell
             if activity and "torch" not in sys.modules and "RANK" not in os.environ:
                 log.info("%s ...", activity)
             result = run(task)
@@ -200,10 +201,10 @@ def command_for(name: str, kind: type[Task], run: Callable[[Task], Any], activit
             value = task.to_json(result)
             if value is not None:
                 text = task.to_text(result)
-                screen.show(value, as_typed(kind, summarize(value) if text is None else text))
+                screen.show(value, spell(summarize(value) if text is None else text))
             task.enforce(result)
         except VidgenError as error:
-            error.args, error.hint = (as_typed(kind, str(error)),), error.hint and _followable(as_typed(kind, error.hint))
+            error.args, error.hint = (spell(str(error)),), error.hint and _followable(spell(error.hint), str(given))
             raise
 
     parameters = [_parameter(kind, word, field) for word, field in fields.items()]
@@ -214,18 +215,23 @@ def command_for(name: str, kind: type[Task], run: Callable[[Task], Any], activit
     return command
 
 
-def as_typed(kind: type[Task], message: str) -> str:
-    """Replace parameter names in backticks with the command's options in a message."""
+def as_typed(kind: type[Task], message: str, given: str = "") -> str:
+    """Replace parameter names in backticks with the command's options, except those that occur in what the user has `given`."""
     names = {name.removesuffix("_"): name.removesuffix("_") for name in kind.options()}
     others = {name: option for name, option in _OPTIONS_OF_PARAMETERS.items() if option in names}
     for name, option in (others | names).items():
-        message = message.replace(f"`{name}`", f"--{option.replace('_', '-')}")
+        if f"`{name}`" not in given:
+            message = message.replace(f"`{name}`", f"--{option.replace('_', '-')}")
     return message
 
 
-def _followable(hint: str) -> str | None:
+def _followable(hint: str, given: str) -> str | None:
     """Leave out the parts of a hint that still name a parameter. The running command has no option for it."""
-    lines = ([part for part in line.split("; ") if not _PARAMETER.search(part)] for line in hint.splitlines())
+
+    def is_followable(part: str) -> bool:
+        return all(name in given for name in _PARAMETER.findall(part))
+
+    lines = (list(filter(is_followable, line.split("; "))) for line in hint.splitlines())
     return "\n".join("; ".join(parts).removeprefix("or ") for parts in lines if parts) or None
 
 

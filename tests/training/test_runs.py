@@ -437,7 +437,7 @@ def test_a_full_disk_under_the_log_is_told_in_one_line(
     sets = ["--set", "train.checkpoint_every_steps=1000", "--set", "train.steps_per_epoch=40"]
     with _small_disk(4400):
         assert cli.main(["train", str(quick_config), "-o", str(tmp_path / "run"), *sets]) == 1
-    assert re.search(r"^error: .*metrics\.jsonl: no space left to write", capsys.readouterr().err, re.MULTILINE)
+    assert re.search(r"^error: .*metrics\.jsonl: the file is larger than", capsys.readouterr().err, re.MULTILINE)
 
 
 def test_the_newest_step_wins_whatever_the_clock_says(quick_config: Path, tmp_path: Path) -> None:
@@ -720,7 +720,7 @@ def test_a_full_disk_stops_training_with_one_line_and_keeps_the_old_checkpoint(
     with _small_disk(size // 4):
         assert cli.main(["train", str(quick_config), "-o", str(folder), "--steps", "9"]) == 1
     said = capsys.readouterr().err
-    assert "no space left" in said
+    assert "the file is larger than" in said
     assert "Traceback" not in said
     found = checkpoints.newest(folder / "checkpoints")
     assert found is not None

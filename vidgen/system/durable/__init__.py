@@ -349,7 +349,7 @@ def replacing_output(output: Output) -> Iterator[Path]:
             yield temporary
         return
     with ExitStack() as held:
-        temporary = held.enter_context(_temporary(path / "numbered" if output.kind == "numbered" else path))
+        temporary = held.enter_context(_temporary(path / "numbered" if output.kind == "numbered" else path, output.label))
         yield temporary
         if not temporary.is_dir():
             return
@@ -467,7 +467,7 @@ def _aside(path: Path) -> Path:
 
 
 @contextmanager
-def _temporary(path: Path) -> Iterator[Path]:
+def _temporary(path: Path, name: str | None = None) -> Iterator[Path]:
     temporary = part_path(path)
     in_use = os.path.join(os.path.realpath(temporary.parent), temporary.name)
     try:
@@ -476,7 +476,7 @@ def _temporary(path: Path) -> Iterator[Path]:
         _parts_in_use.add(in_use)
         yield temporary
     except OSError as error:
-        raise describe_write_failure(error, path) from error
+        raise describe_write_failure(error, path, name) from error
     finally:
         _remove_quietly(temporary)
         _parts_in_use.discard(in_use)

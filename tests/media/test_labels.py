@@ -132,7 +132,7 @@ def test_tables_are_read_from_json_and_csv(tmp_path):
         ("a.csv", "name,r\nroad,1\n", "expected the columns name, id, r, g, b; the first line holds name, r"),
         ("a.csv", "name,id,r,g,b\nroad,one,1,2,3\n", "line 2: id is 'one'; expected a whole number from 0 to 65535"),
         ("a.csv", "name,id,r,g,b\n\nroad,1,1,2\n", "line 3: b is empty; expected a whole number from 0 to 255"),
-        ("a.csv", b"name,id,r,g,b\nr\xffad,1,1,2,3\n", "line 2 holds a character that is not UTF-8"),
+        ("a.csv", b"name,id,r,g,b\nr\x81ad,1,1,2,3\n", "line 2 holds a character that is not UTF-8"),
         ("a.json", "[" * 100000, "not a label table"),
     ],
 )

@@ -164,7 +164,7 @@ def test_a_value_keeps_its_type(fault: Callable[..., str], value: str, message: 
         ("%YAML 3.0\n---\na: 1", "c.yaml:1:1: not valid YAML"),
         ("[" * 3000, f"c.yaml:1:{MAX_DEPTH + 1}: nested deeper than {MAX_DEPTH} levels"),
         ("a: " + "{b: " * MAX_DEPTH, f"c.yaml:1:{4 * MAX_DEPTH}: nested deeper than {MAX_DEPTH} levels"),
-        (b"a: \xff", "c.yaml: not UTF-8 text (byte 3 is 0xff)"),
+        (b"a: \x81", "c.yaml: cannot be read (line 1 holds a character that is not UTF-8)"),
         (b"#" * (MAX_BYTES + 1), "c.yaml: larger than the limit of 1 MiB"),
     ],
     ids=lambda value: str(value)[:30],

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import csv
 import io
 import re
 import unicodedata
@@ -113,7 +112,7 @@ def _columns(text: str) -> tuple[Mapping[str, int], Iterator[tuple[int, list[str
     """The position of each column, and the rows below the header with their line numbers."""
     found = tables.find_header(text, _places)
     if found is None:
-        first = paths.few([cell for cell in next(csv.reader(io.StringIO(text, newline="")), []) if cell])
+        first = paths.few([cell for cell in tables.split_line(io.StringIO(text, newline="").readline()) if cell])
         raise InputError(f"expected the columns name, id, r, g, b; the first line holds {first}")
     return found
 

@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import IO, Literal
 
 from vidgen.errors import InputError, printable
+from vidgen.system.text import decode
 
 Unit = Literal["frames", "seconds"]
 
@@ -149,7 +150,7 @@ def read_bounded(path: Path, max_bytes: int) -> bytes:
 
 
 def read_text(path: Path, max_bytes: int) -> str:
-    """The text of a small file in any Unicode encoding, with or without a byte order mark, as saved by Windows and spreadsheets.
+    """The text of a small file as editors and spreadsheets save it; see `vidgen.system.text.decode`.
 
     Raises:
         InputError: as for `read_bounded`, or it is in another encoding.
@@ -157,15 +158,10 @@ def read_text(path: Path, max_bytes: int) -> str:
     content = read_bounded(path, max_bytes)
     if content.startswith(_ARCHIVE):
         raise InputError(f"{display(path)}: is a workbook or an archive, not text", hint="export the sheet as CSV")
-    encoding = json.detect_encoding(content)
     try:
-        return content.decode(encoding)
-    except UnicodeDecodeError as error:
-        line = content.count(b"\n", 0, error.start) + 1
-        raise InputError(
-            f"{display(path)}: line {line} holds a character that is not {encoding.removesuffix('-sig').upper()}",
-            hint="save the file as UTF-8",
-        ) from error
+        return decode(content)
+    except ValueError as error:
+        raise InputError(f"{display(path)}: {error}", hint="save the file as UTF-8") from error
 
 
 def read_names(path: Path, max_bytes: int) -> str:

@@ -25,6 +25,7 @@ import yaml
 
 from vidgen.errors import ConfigError
 from vidgen.system import file_types
+from vidgen.system.text import decode
 
 log = logging.getLogger(__name__)
 
@@ -398,13 +399,13 @@ def _text(path: Path) -> str:
             content = file.read(MAX_BYTES + 1)
         if len(content) > MAX_BYTES:
             raise ConfigError(f"{path}: larger than the limit of {MAX_BYTES >> 20} MiB for configurations")
-        return content.decode("utf-8-sig")
+        return decode(content)
     except FileNotFoundError:
         raise ConfigError(f"{path}: no such file", hint=_near_files(path)) from None
-    except UnicodeDecodeError as error:
-        raise ConfigError(f"{path}: not UTF-8 text (byte {error.start} is 0x{content[error.start]:02x})") from None
-    except (OSError, ValueError) as error:
-        raise ConfigError(f"{path}: cannot be read ({getattr(error, 'strerror', None) or error})") from None
+    except OSError as error:
+        raise ConfigError(f"{path}: cannot be read ({error.strerror or error})") from None
+    except ValueError as error:
+        raise ConfigError(f"{path}: cannot be read ({error})", hint="save the file as UTF-8") from None
 
 
 def _near_files(path: Path) -> str | None:

@@ -17,7 +17,12 @@ from vidgen.media import paths, tables
 
 _MAX_BYTES = 512 << 20
 _PEEKED = 1 << 12
+_OF_SPREADSHEETS = (".csv", ".tsv")
 _INPUTS = ("input", "inputs", "clip", "video", "file", "path", "filename")
+_TRUTHS = {
+    **dict.fromkeys(("wahr", "vrai", "verdadero", "verdadeiro", "vero", "waar"), "true"),
+    **dict.fromkeys(("falsch", "faux", "falso", "onwaar"), "false"),
+}
 _EXAMPLE = 'expected an object such as {"input": "clip.mkv"}'
 
 
@@ -25,6 +30,18 @@ class Cell(str):
     """A value from a table, which does not say whether it is a number."""
 
     __slots__ = ()
+
+    def for_type(self, json_type: str) -> str:
+        """The text as an English spreadsheet would have saved it, for a value of a type of JSON Schema.
+
+        Raises:
+            ValueError: it may be a whole number with a thousands separator.
+        """
+        if json_type == "boolean":
+            return _TRUTHS.get(self.casefold(), str(self))
+        if json_type == "integer" and re.fullmatch(r"[-+]?\d{1,3}[.,]\d{3}", self):
+            raise ValueError("expected a whole number without a point or a comma")
+        return re.sub(r"^([-+]?\d*),(?=\d[^,]*$)", r"\1.", self) if json_type in ("integer", "number") else str(self)
 
 
 def read_json(line: bytes) -> Any:
@@ -49,7 +66,7 @@ def entries(file: Path, *, inputs: Collection[str], options: Collection[str]) ->
         options: names of options, likewise.
 
     Raises:
-        InputError: a line of JSON is damaged.
+        InputError: a line of JSON is damaged, or a quote in a table is not closed.
     """
     name = paths.display(file)
     with open(file, "rb") as stored:
@@ -60,7 +77,7 @@ def entries(file: Path, *, inputs: Collection[str], options: Collection[str]) ->
             lines = stored if encoding.startswith("utf-8") else (line.encode() for line in io.TextIOWrapper(stored, encoding))
             yield from _json_lines(file, name, lines)
             return
-    text = paths.read_names(file, _MAX_BYTES)
+    text = (paths.read_text if file.suffix.lower() in _OF_SPREADSHEETS else paths.read_names)(file, _MAX_BYTES)
     if first == "[" and not os.path.exists(file.parent / text.split("\n", 1)[0].strip()):  # names of files begin like this too
         yield from _array(name, text)
         return
@@ -71,8 +88,11 @@ def entries(file: Path, *, inputs: Collection[str], options: Collection[str]) ->
 
     found = tables.find_header(text, columns)
     if found is not None:
-        for line, cells in found[1]:
-            yield f"{name}:{line}", _row(found[0], cells, options)
+        try:
+            for line, cells in found[1]:
+                yield f"{name}:{line}", _row(found[0], cells, options)
+        except InputError as error:
+            raise InputError(f"{name}: {error}") from error
         return
     for line, path in paths.listed(text):
         if path.startswith('{"'):

@@ -232,11 +232,22 @@ def _checked(kind: type[ClipTask], name: str, value: Any, where: str) -> Any:
     reader = _reader(kind, name)
     try:
         if isinstance(value, Cell):
-            return reader.dump_python(reader.validate_strings(str(value)), mode="json")
+            return reader.dump_python(reader.validate_strings(value.for_type(_type_of(kind, name))), mode="json")
         reader.validate_json(json.dumps(value), strict=True)
     except pydantic.ValidationError as error:
         raise ConfigError(f"{where}: {error.errors()[0]['msg'].removeprefix('Value error, ')}, got {value!r}") from None
+    except ValueError as error:
+        raise ConfigError(f"{where}: {error}, got {value!r}") from None
     return value
+
+
+@functools.cache
+def _type_of(kind: type[ClipTask], name: str) -> str:
+    """The type of an option in JSON Schema. Times and rates count as numbers, although they may have units."""
+    if kind.option(name).metavar in ("TIME", "RATE"):
+        return "number"
+    schema = _reader(kind, name).json_schema()
+    return str(schema.get("anyOf", [schema])[0].get("type"))
 
 
 @functools.cache

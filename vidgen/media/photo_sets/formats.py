@@ -19,7 +19,7 @@ from xml.parsers.expat import ExpatError
 import yaml
 
 from vidgen.errors import InputError
-from vidgen.media import images, paths
+from vidgen.media import images, paths, tables
 from vidgen.media.photo_sets import ultralytics
 from vidgen.media.photo_sets.files import DataSet, Name, Target, as_path, is_image
 
@@ -81,7 +81,7 @@ class AnnotationFile:
                 write = parse(self, text)
                 if self.is_changed:
                     self.content = write().encode(encoding, errors)
-        except (ValueError, RecursionError, ExpatError, csv.Error, yaml.YAMLError) as error:
+        except (ValueError, RecursionError, ExpatError, yaml.YAMLError) as error:
             raise UnparsableError(" ".join(str(error).split())) from error
 
     # Each parser visits the paths, and returns a function that writes the text with the new ones.
@@ -151,7 +151,10 @@ class AnnotationFile:
 
     def _table(self, text: str) -> Callable[[], str]:
         delimiter = max(",;\t", key=text.partition("\n")[0].count)
-        rows = list(csv.reader(io.StringIO(text, newline=""), delimiter=delimiter))
+        try:
+            rows = [cells for _, cells in tables.read_rows(io.StringIO(text, newline=""), delimiter, strip=False)]
+        except InputError as error:
+            raise UnparsableError(str(error)) from error
         header = {} if _MAY_HOLD_PATH.search(" ".join(rows[0])) else dict(enumerate(rows[0]))
         rows = [[self._visit(cell, (header.get(column, ""),)) for column, cell in enumerate(row)] for row in rows]
 

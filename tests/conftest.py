@@ -238,10 +238,3 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
 def _interrupts_are_heard() -> None:
     """A shell starts what runs in its background deaf to Ctrl-C, and our children would inherit that."""
     signal.signal(signal.SIGINT, signal.default_int_handler)
-
-
-@pytest.fixture
-def checked_kernels(monkeypatch):
-    """Use kernels for small tensors too, and check every index."""
-    monkeypatch.setattr("vidgen.models.kernels.compiler.LEAST_VALUES", 0)
-    monkeypatch.setattr("vidgen.models.kernels.machine_code.CHECKS_BOUNDS", True)

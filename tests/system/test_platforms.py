@@ -1,6 +1,5 @@
 """What works differently on Windows. These tests run on any system."""
 
-import ctypes
 import json
 import os
 import shlex
@@ -18,7 +17,6 @@ from vidgen.app.studio.projects import Clip
 from vidgen.errors import OutputError
 from vidgen.inference.backends.choice import has_accelerator
 from vidgen.media.frames import open_sink
-from vidgen.models.kernels import compiler, machine_code, openmp
 from vidgen.system import durable, platforms
 from vidgen.system.durable import locks
 
@@ -135,26 +133,6 @@ def test_an_interrupted_child_can_save_its_work(by_signal, monkeypatch):
         child.stdout.readline()
         platforms.interrupt(child)
         assert child.stdout.read() == "saved\n"
-
-
-@pytest.mark.skipif(not compiler.is_supported(), reason="kernels need AVX2, on Linux or Windows")
-def test_the_adapter_runs_a_function_on_each_thread_of_intels_openmp():
-    assert compiler.is_available()
-    pointer, number, counts, arguments = ctypes.c_void_p, ctypes.c_int32, {}, []
-    task = ctypes.CFUNCTYPE(None, *[pointer] * 4)
-
-    def fork(place, num_arguments, work, *given):
-        for _ in range(counts[7]):
-            work(None, None, *given[:num_arguments])
-
-    library = {
-        "__kmpc_global_thread_num": ctypes.CFUNCTYPE(number, pointer)(lambda place: 7),
-        "__kmpc_push_num_threads": ctypes.CFUNCTYPE(None, pointer, number, number)(lambda _, *count: counts.update([count])),
-        "__kmpc_fork_call": ctypes.CFUNCTYPE(None, pointer, number, task, pointer, pointer)(fork),
-    }
-    function = ctypes.CFUNCTYPE(None, pointer)(arguments.append)
-    openmp.adapted(library, machine_code.compiled)(ctypes.cast(function, pointer).value, 1 << 40, 3, 0)
-    assert arguments == [1 << 40] * 3
 
 
 def test_a_path_in_a_command_is_never_taken_for_an_option():

@@ -19,13 +19,13 @@ from vidgen.errors import DISTRIBUTION, VidgenError, install_hint
 from vidgen.inference.backends import choice
 from vidgen.inference.backends.graphs import ENGINES, engine_version
 from vidgen.media.frames import open_sink, open_source
-from vidgen.models.kernels import compiler
+from vidgen.models.kernels import choice as kernels
 from vidgen.models.runtime import bf16_is_fast
 from vidgen.system import cpus, file_types
 
 PACKAGES = (
     *(DISTRIBUTION, "torch", "torchvision", "kornia", "av", "opencv-python-headless", "numpy", "pillow", "safetensors"),
-    *("pydantic", "pyyaml", "click", "rich", "jinja2", "einops", "llvmlite"),
+    *("pydantic", "pyyaml", "click", "rich", "jinja2", "einops", "numba"),
 )
 FORMATS = file_types.WRITTEN
 _CPU_FEATURES = ("avx2", "avx512_f", "avx512_bf16", "amx_bf16", "sve", "neon")
@@ -60,7 +60,7 @@ def _cpu() -> dict[str, Any]:
         "threads_of_torch": torch.get_num_threads(),
         "features": [name for name in _CPU_FEATURES if known.get(name)],
         "fast_bf16": bf16_is_fast(torch.device("cpu")),
-        "compiled_kernels": compiler.is_available(),
+        "compiled_kernels": kernels.is_wanted(),
     }
 
 

@@ -5,7 +5,7 @@ import pytest
 import torch
 
 from flow.warp import warp
-from vidgen.models.kernels import compiler
+from vidgen.models.kernels import choice
 from vidgen.models.vid2vid.generators.street_hd import (
     background,
     camera,
@@ -87,9 +87,11 @@ def test_dashes_come_nearer_by_the_way_that_the_camera_goes():
     road = ground.observe(torch.tensor([[-1.65, 0, 0]]), torch.tensor([[-9.0, 9, -9, -9, -9]]), torch.zeros(2))
 
     def dash_m(road):
-        on_ground = ground.rows_of(y, 2048, road, moving()).at(grids.middles(2048, y.device))
+        on_ground = ground.ground_at(ground.rows_of(y, 2048, road, moving()), grids.middles(2048, y.device))
         is_dash = (
-            (ground.markings(on_ground, road, torch.tensor(-0.7)) > 0.5) & (on_ground.along_m > 8.5) & (on_ground.along_m < 15)
+            (ground.markings(on_ground, road.paint, torch.tensor(-0.7)) > 0.5)
+            & (on_ground.along_m > 8.5)
+            & (on_ground.along_m < 15)
         )
         assert on_ground.across_m[is_dash].mean() == pytest.approx(-1.65, abs=0.02)
         return float(on_ground.along_m[is_dash].min())
@@ -312,14 +314,18 @@ def test_textures_that_are_made_in_inference_mode_follow_their_changes():
     assert not textures.mipmaps().any()
 
 
-needs_kernels = pytest.mark.skipif(not compiler.is_supported(), reason="kernels need AVX2, on Linux or Windows")
+@pytest.fixture
+def small_kernels(monkeypatch):
+    monkeypatch.delenv("VIDGEN_KERNELS", raising=False)
+    monkeypatch.setattr(choice, "LEAST_VALUES", 0)
+
+
 BYTES = 0.02
 """What rounding to 8 bits, again in each mipmap, may change in a texture whose values span about 2."""
 
 
 @pytest.mark.long
-@needs_kernels
-@pytest.mark.usefixtures("checked_kernels")
+@pytest.mark.usefixtures("small_kernels")
 def test_the_compiled_background_is_the_plain_one():
     torch.manual_seed(0)
     size = (96, 200)
@@ -352,23 +358,6 @@ def test_the_compiled_background_is_the_plain_one():
     torch.testing.assert_close(compiled, decoder.shaded(colors, blocks, shading))
 
 
-@pytest.mark.long
-@needs_kernels
-@pytest.mark.usefixtures("checked_kernels")
-def test_the_compiled_blend_and_fit_are_the_plain_ones():
-    torch.manual_seed(0)
-    image, previous = torch.rand(2, 2, 3, 96, 200) - 0.5
-    arguments = image, previous, 3 * torch.randn(2, 2, 96, 200), torch.rand(2, 1, 24, 72)
-    level = torch.rand(2, 18, 16, 32)
-    cameras = Camera.of(0.05 * torch.rand(2, 2), torch.tensor([[0.1, 0.02, 0.01], [-0.05, -0.05, 0]]))
-    plain = fast.blended(*arguments), camera.normal_equations(level, cameras, 0.45)
-    with torch.inference_mode():
-        compiled = fast.blended(*arguments), fast.normal_equations(level, cameras, 0.45)
-    assert not torch.equal(compiled[0], plain[0])
-    torch.testing.assert_close(compiled[0], plain[0], atol=1e-3, rtol=0)
-    torch.testing.assert_close(compiled[1], plain[1], atol=0.05, rtol=1e-3)
-
-
 def crowd(count):
     """Objects of all styles, many of which overlap or leave the frame."""
     boxes = (torch.rand(count, 4) - torch.tensor([0.5, 0.5, -0.1, -0.1])) * torch.tensor([1.0, 0.3, 0.5, 0.3])
@@ -377,8 +366,7 @@ def crowd(count):
 
 
 @pytest.mark.long
-@needs_kernels
-@pytest.mark.usefixtures("checked_kernels")
+@pytest.mark.usefixtures("small_kernels")
 def test_the_compiled_foreground_is_the_plain_one():
     torch.manual_seed(0)
     textures = Textures([64] * len(catalog.STYLE_KINDS), 32, num_halvings=4, has_paint=True).requires_grad_(False)

@@ -1,6 +1,9 @@
-"""Fused loops for CPUs, written in Python and compiled by LLVM on first use. Results differ from torch's only by rounding.
+"""What takes the place of torch in inference on a CPU, where torch's pass over memory for each operation costs the most time.
 
-torch passes over memory once per operation, which takes longer than the arithmetic of a narrow network. Every kernel replaces a few
-lines of torch, which remain the definition: exports, GPUs and other platforms run those, and tests compare the two. For optical
-flow, the definition is OpenCV.
+    choice     decides where that happens; VIDGEN_KERNELS=0 leaves everything to torch
+    opencv     warps, enlarges and clamps planes
+    formulas   lets torch and Numba call the same function
+    loops      compiles loops over pixels with Numba, for what no library does
+
+Training, exported graphs and GPUs run the torch code, and tests compare the two.
 """

@@ -6,6 +6,8 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
+from vidgen.models.kernels.formulas import Values, clamp, floor, inverse_power_of_two, jitable, maximum, minimum
+
 
 def sample_atlas(
     mipmaps: Tensor,
@@ -26,18 +28,23 @@ def sample_atlas(
         across, down: [h,w], in widths and heights of that texture, which repeats.
         step_across, step_down: [h,w], how much of it one pixel covers.
     """
-    height, width = (side / (2 - 0.5**num_halvings) for side in mipmaps.shape[1:])
+    reduction = 2.0**num_halvings
+    height, width = (largest_side(side, reduction) for side in mipmaps.shape[1:])
     lefts, widths = (row[texture] for row in regions)
-    x = _in_copies(across, step_across, lefts, widths, width, num_halvings) / mipmaps.shape[2]
-    y = _in_copies(down, step_down, 0.0, height, height, num_halvings) / mipmaps.shape[1]
+    x = in_copies(across, step_across, lefts, widths, width, reduction) / mipmaps.shape[2]
+    y = in_copies(down, step_down, 0.0, height, height, reduction) / mipmaps.shape[1]
     return F.grid_sample(mipmaps[None], 2 * torch.stack([x, y], dim=-1)[None] - 1, align_corners=False)[0]
 
 
-def _in_copies(
-    place: Tensor, step: Tensor, start: Tensor | float, length: Tensor | float, side: float, num_halvings: int
-) -> Tensor:
+def largest_side(side: int, reduction: float) -> float:
+    """Return the side of the largest copy, given that of all copies together, and how many times smaller the last one is."""
+    return side / (2 - 1 / reduction)
+
+
+@jitable
+def in_copies(place: Values, step: Values, start: Values, length: Values, side: float, reduction: float) -> Values:
     """Choose a copy along one axis, and return the place in texels. It stays half a texel inside its texture."""
-    scale = 0.5 ** (step * length).clamp(1, 2**num_halvings).log2().round()
+    scale = inverse_power_of_two(clamp(step * length, 1.0, reduction))
     texels = scale * length
-    inside = torch.minimum(((place - place.floor()) * texels).clamp(min=0.5), texels - 0.5)
-    return 2 * side * (1 - scale) + scale * start + inside
+    inside = minimum(maximum((place - floor(place)) * texels, 0.5), texels - 0.5)
+    return 2.0 * side * (1.0 - scale) + scale * start + inside

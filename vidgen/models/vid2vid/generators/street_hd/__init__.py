@@ -14,5 +14,5 @@ Read `network` first. It calls the other files in this order:
     decoder      adds shading and soft edges, and predicts the occlusion mask
 
 `catalog` lists what has a texture, and `losses` compares the predictions with the renderer's truth. `model` joins all of it to the
-recurrence and the discriminators, and `steps` to the pipeline that reads ahead. `fast` repeats some steps as compiled loops.
+recurrence and the discriminators, and `steps` to the pipeline that reads ahead. `fast` runs some steps as compiled loops.
 """

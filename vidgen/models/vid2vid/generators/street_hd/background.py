@@ -9,6 +9,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
+from vidgen.models.kernels.formulas import Values, jitable, minimum, remainder, where
 from vidgen.models.vid2vid.generators.street_hd import grids, ground, outlines, walls
 from vidgen.models.vid2vid.generators.street_hd.camera import Camera
 from vidgen.models.vid2vid.generators.street_hd.catalog import (
@@ -23,7 +24,7 @@ from vidgen.models.vid2vid.generators.street_hd.catalog import (
     SWATCHES,
     Surface,
 )
-from vidgen.models.vid2vid.generators.street_hd.ground import Road, Rows
+from vidgen.models.vid2vid.generators.street_hd.ground import Ground, Paint, Road, Rows, curbs, ground_at, markings
 from vidgen.models.vid2vid.generators.street_hd.textures import Places, Textures
 from vidgen.models.vid2vid.generators.street_hd.walls import Lots
 
@@ -57,11 +58,11 @@ class Columns(NamedTuple):
         at_horizon, scale: the height at the horizon, and that of a frame width, in heights of the texture.
     """
 
-    texture: Tensor
-    across: Tensor
-    step_across: Tensor
-    at_horizon: Tensor
-    scale: Tensor
+    texture: Values
+    across: Values
+    step_across: Values
+    at_horizon: Values
+    scale: Values
 
 
 class Layout(NamedTuple):
@@ -163,21 +164,41 @@ def draw(textures: Textures, surfaces: Tensor, layout: Layout) -> tuple[Tensor, 
         places = Places(*(maps.flatten(0, 1) for maps in places_of(surfaces, layout)))
         return textures(places).unflatten(1, surfaces.shape[:2]).transpose(0, 1)
 
-    # At the rim of a crown, the shadows between the leaves become gaps. So the outline travels with the texture.
     with torch.no_grad():
-        brightness = (colors_of(surfaces)[:, 1] + 1) / leaf_level(textures)
-    openness = layout.openness.abs()
-    is_open = (openness > MIN_OPENNESS) & (openness.clamp(max=MAX_OPENNESS) > GAP_OPENNESS + GAP_CONTRAST * (brightness - 1))
-    behind = torch.where(layout.openness > 0, Surface.SKY, Surface.HOUSE)
-    surfaces = torch.where(is_open & (surfaces == Surface.FOLIAGE), behind, surfaces)
+        surfaces = with_gaps(surfaces, colors_of(surfaces)[:, 1], leaf_level(textures), layout.openness)
+    on_ground, is_ground = ground_at(layout.rows, grids.middles(surfaces.shape[2], surfaces.device)), is_one_of(surfaces, GROUND)
+    paved, gain = with_curbs(surfaces, on_ground, layout.road.paint, layout.edge_m)
+    surfaces, gain = torch.where(is_ground, paved, surfaces), torch.where(is_ground, gain, 1)
+    return lit(colors_of(surfaces), gain[:, None]), surfaces
 
-    # Curbs and markings change the light, so that the grain of the road shows through.
-    on_ground = layout.rows.at(grids.middles(surfaces.shape[2], surfaces.device))
-    is_ground, (of_curbs, is_stone) = is_one_of(surfaces, GROUND), ground.curbs(on_ground, layout.edge_m)
-    surfaces = torch.where(is_ground & is_stone, Surface.ROAD, surfaces)
-    markings = ground.markings(on_ground, layout.road, layout.edge_m) * (surfaces == Surface.ROAD)
-    gain = torch.where(is_ground, of_curbs, 1) + PAINT_BRIGHTNESS * markings
-    return (colors_of(surfaces) + 1) * gain[:, None] - 1, surfaces
+
+@jitable
+def with_gaps(surface: Values, green: Values, mean_green: Values, openness: Values) -> Values:
+    """Return what shows in a pixel whose surface has this green, given the `leaf_level`.
+
+    At the rim of a crown, the shadows between the leaves become gaps. So the outline travels with the texture.
+    """
+    least_openness = GAP_OPENNESS + GAP_CONTRAST * ((green + 1.0) / mean_green - 1.0)
+    is_open = (abs(openness) > MIN_OPENNESS) & (minimum(abs(openness), MAX_OPENNESS) > least_openness)
+    behind = where(openness > 0.0, Surface.SKY.value, Surface.HOUSE.value)
+    return where(is_open & (surface == Surface.FOLIAGE), behind, surface)
+
+
+@jitable
+def with_curbs(surface: Values, on_ground: Ground, paint: Paint, edge_m: Values) -> tuple[Values, Values]:
+    """Return what shows in a pixel of the ground, and the factor on its light.
+
+    Curbs and markings only change the light, so that the grain of the road shows through.
+    """
+    of_curbs, is_stone = curbs(on_ground, edge_m)
+    surface = where(is_stone, Surface.ROAD.value, surface)
+    return surface, of_curbs + PAINT_BRIGHTNESS * where(surface == Surface.ROAD, markings(on_ground, paint, edge_m), 0.0)
+
+
+@jitable
+def lit(color: Values, gain: Values) -> Values:
+    """Multiply the light of a color in -1..1."""
+    return (color + 1.0) * gain - 1.0
 
 
 def leaf_level(textures: Textures) -> Tensor:
@@ -194,25 +215,35 @@ def places_of(surfaces: Tensor, layout: Layout) -> Places:
     chosen = (own + layout.fringe_px.long() * (surfaces == Surface.FOLIAGE)).clamp(0, width - 1)
     entries = (width * surfaces + chosen).flatten(1)
     column = Columns(*(values.flatten(1).gather(1, entries).view(surfaces.shape) for values in layout.columns))
-    across = torch.addcmul(column.across, column.step_across, (own - chosen).to(column.across.dtype))
+    aside_px, is_house = (own - chosen).to(column.across.dtype), surfaces == Surface.HOUSE
+    upright = place_on_wall(column, aside_px, is_house, layout.above_horizon, layout.eaves, width)
 
-    # A house repeats its second floor up to its eaves. Other walls are mirrored above their top.
-    up = torch.addcmul(column.at_horizon, column.scale, layout.above_horizon)
-    on_facade = torch.minimum(up, REPEATED_FLOOR + (up - REPEATED_FLOOR) % FLOOR).abs()
-    on_house = torch.where(up > layout.eaves, 1 - ROOF + (up - layout.eaves) % ROOF, on_facade)
-    down = torch.where(surfaces == Surface.HOUSE, 1 - on_house, (up % 2 - 1).abs())
-    upright = across, down, column.step_across, column.scale / width
-
-    on_ground = layout.rows.at(grids.middles(width, surfaces.device))
-    length_m, width_m = (up.new_tensor(sides_m)[surfaces] for sides_m in zip(*SIZES_M, strict=True))
-    flat = (
-        (on_ground.along_m + layout.road.along_m) / length_m,
-        (on_ground.across_m + layout.road.aside_m) / width_m,
-        on_ground.step_along_m / length_m,
-        on_ground.step_across_m / width_m,
-    )
+    length_m, width_m = (column.across.new_tensor(sides_m)[surfaces] for sides_m in zip(*SIZES_M, strict=True))
+    flat = place_on_ground(ground_at(layout.rows, grids.middles(width, surfaces.device)), layout.road.paint, length_m, width_m)
     is_ground = is_one_of(surfaces, GROUND)
     return Places(column.texture.long(), *(torch.where(is_ground, *both) for both in zip(flat, upright, strict=True)))
+
+
+@jitable
+def place_on_wall(
+    column: Columns, aside_px: Values, is_house: Values, above_horizon: Values, eaves: Values, width: float
+) -> tuple[Values, Values, Values, Values]:
+    """Return the last four fields of `Places` for a pixel that lies `aside_px` to the right of the column whose plane it takes.
+
+    A house repeats its second floor up to its eaves. Other walls are mirrored above their top.
+    """
+    up = column.at_horizon + column.scale * above_horizon
+    on_facade = abs(minimum(up, REPEATED_FLOOR + remainder(up - REPEATED_FLOOR, FLOOR)))
+    on_house = where(up > eaves, 1.0 - ROOF + remainder(up - eaves, ROOF), on_facade)
+    down = where(is_house, 1.0 - on_house, abs(remainder(up, 2.0) - 1.0))
+    return column.across + column.step_across * aside_px, down, column.step_across, column.scale / width
+
+
+@jitable
+def place_on_ground(on_ground: Ground, paint: Paint, length_m: Values, width_m: Values) -> tuple[Values, Values, Values, Values]:
+    """Return the same for a pixel of the ground, whose texture covers so many meters along the road and across it."""
+    along_m, across_m = on_ground.along_m + paint.along_m, on_ground.across_m + paint.aside_m
+    return along_m / length_m, across_m / width_m, on_ground.step_along_m / length_m, on_ground.step_across_m / width_m
 
 
 def disparity_of(surfaces: Tensor, scenery: Scenery, of_poles: Tensor, frame_height: float) -> Tensor:

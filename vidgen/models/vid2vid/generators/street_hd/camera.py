@@ -13,7 +13,6 @@ Source: learned weights in a least-squares layer: Tang and Tan, "BA-Net: Dense B
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import NamedTuple
 
 import torch
@@ -117,14 +116,12 @@ def fit_motion(
     expected: Camera,
     precision: Tensor,
     frame_height: float,
-    linearized: Callable[[Tensor, Camera, float], tuple[Tensor, Tensor, Tensor]] | None = None,
 ) -> Fit:
     """Find the motion that aligns the `outlines` of two frames.
 
     Args:
         disparity, trust: of the second frame, [N,1,h,w].
         expected: its vanishing point, and the motion to start from. The result stays near that speed with some `precision` [N].
-        linearized: takes the place of `normal_equations`.
     """
     camera, start = expected, torch.cat(expected[2:], dim=1)
     prior = torch.diag_embed(now.new_tensor(_DAMPING) + precision[:, None] * now.new_tensor([1.0, 0.0, 0.0]))
@@ -132,7 +129,7 @@ def fit_motion(
     levels = {stride: F.avg_pool2d(maps, stride) if stride > 1 else maps for stride in set(_STRIDES)}
     for number, stride in enumerate(_STRIDES, start=1):
         level = levels[stride] if number == len(_STRIDES) else levels[stride].detach()
-        matrix, right_side, mismatch = (linearized or normal_equations)(level, camera, frame_height)
+        matrix, right_side, mismatch = normal_equations(level, camera, frame_height)
         present = torch.cat(camera[2:], dim=1).detach()
         motion = _solve(stride**2 * matrix + prior, stride**2 * (matrix @ present + right_side) + prior @ start)
         motion = motion.clamp(-_MAX_SPEED, _MAX_SPEED)

@@ -11,12 +11,14 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from vidgen.models.kernels.formulas import Values, clamp, jitable
 from vidgen.models.networks import planes
 from vidgen.models.networks.fast_convolution import convolved
 from vidgen.models.networks.layers import beside
 from vidgen.models.networks.optional import OptionalConv2d
 from vidgen.models.networks.warps import warp_bicubic
 from vidgen.models.vid2vid.generators.street_hd import grids
+from vidgen.models.vid2vid.generators.street_hd.background import lit
 from vidgen.models.vid2vid.generators.street_hd.catalog import Surface
 from vidgen.models.vid2vid.generators.street_hd.geometry import SLOPE
 
@@ -113,6 +115,11 @@ def past_of(image: Tensor, previous: Tensor, flow: Tensor) -> Tensor:
     return planes.clamp_to_neighbors(warp_bicubic(previous, flow), image.detach())
 
 
+def blended(image: Tensor, previous: Tensor, flow: Tensor, mask: Tensor) -> Tensor:
+    """Blend an image with its `past_of`, by a mask of any size."""
+    return planes.blend(image, past_of(image, previous, flow), grids.resized(mask, image.shape[2:]))
+
+
 def with_round_poles(shading: Shading, light: Tensor) -> Shading:
     """Multiply the gain of the poles, which is the last one, by `outlines.pole_light`."""
     others, of_poles = shading.gains.tensor_split([-1], dim=1)
@@ -129,8 +136,13 @@ def shaded(colors: Tensor, surfaces: Tensor, shading: Shading) -> Tensor:
     gain, *own_gains = grids.resized(shading.gains, size).split(1, dim=1)
     for surface, own in zip(OWN_GAINS, own_gains, strict=True):
         gain = torch.where(surfaces[:, None] == surface, own, gain)
-    gain = gain.clamp(*GAINS)
-    return torch.addcmul(gain - 1, softened, gain).clamp(-1, 1)
+    return exposed(softened, gain)
+
+
+@jitable
+def exposed(color: Values, gain: Values) -> Values:
+    """Multiply the light of a color by a gain, and keep both within their ranges."""
+    return clamp(lit(color, clamp(gain, GAINS[0], GAINS[1])), -1.0, 1.0)
 
 
 def _is_outline(surfaces: Tensor) -> Tensor:

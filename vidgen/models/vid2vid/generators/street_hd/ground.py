@@ -6,12 +6,12 @@ move with the camera, and the course is slowly corrected toward the network's pr
 
 from __future__ import annotations
 
-import itertools
 from typing import NamedTuple
 
 import torch
 from torch import Tensor
 
+from vidgen.models.kernels.formulas import Values, clamp, jitable, lerp, maximum, minimum, remainder, rounded, where
 from vidgen.models.vid2vid.generators.street_hd.camera import Camera
 from vidgen.models.vid2vid.generators.street_hd.catalog import CAMERA_HEIGHT_M, FOCAL_LENGTH, LANE_M, LINES, MIN_DISPARITY
 
@@ -22,6 +22,7 @@ _CORRECTION_M = 12.0
 _BEND_M = 50.0
 """Beyond this distance, the road is taken to be straight."""
 LINE_M, DASH_M, DASH_PERIOD_M = 0.14, 3.0, 8.0
+_LINES = tuple(map(float, LINES))
 NUM_MARKINGS = len(LINES) + 1
 """The lane markings, and the crossings."""
 CROSSING_M, CROSSING_PERIOD_M, ZEBRA_M = 4.0, 128.0, 0.5
@@ -64,6 +65,24 @@ class Road(NamedTuple):
         """Those of the markings, [N,NUM_MARKINGS]."""
         return ((self.lines.flatten(1) - 0.5) / _FADE + 0.5).clamp(0, 1)
 
+    @property
+    def paint(self) -> Paint:
+        """What `markings` needs of it."""
+        of_lines, of_crossings = self.opacities[:, None].split([len(LINES), 1], dim=2)
+        of_edges = of_lines.amax(2, keepdim=True)
+        return Paint(self.along_m, self.aside_m, self.line_m, of_lines.split(1, dim=2), of_edges, of_crossings)
+
+
+class Paint(NamedTuple):
+    """Where the markings of a `Road` lie, and the opacities of its `LINES`, its edge lines and its crossings; [N,1,1] each."""
+
+    along_m: Values
+    aside_m: Values
+    line_m: Values
+    of_lines: tuple[Values, ...]
+    of_edges: Values
+    of_crossings: Values
+
 
 class Rows(NamedTuple):
     """The ground in each row of a frame, [N,H,1] each. Places count from the camera, along the road and across it.
@@ -75,27 +94,22 @@ class Rows(NamedTuple):
         growth: the share by which a place lies further out one row higher.
     """
 
-    along_m: Tensor
-    across_m: Tensor
-    along_slope: Tensor
-    across_slope: Tensor
-    step_along_m: Tensor
-    pixel_m: Tensor
-    growth: Tensor
-
-    def at(self, x: Tensor) -> Ground:
-        """Return the ground at some columns [W]."""
-        along_m, across_m = torch.addcmul(self.along_m, self.along_slope, x), torch.addcmul(self.across_m, self.across_slope, x)
-        return Ground(along_m, across_m, self.step_along_m, torch.maximum(self.pixel_m, across_m.abs() * self.growth))
+    along_m: Values
+    across_m: Values
+    along_slope: Values
+    across_slope: Values
+    step_along_m: Values
+    pixel_m: Values
+    growth: Values
 
 
 class Ground(NamedTuple):
     """The meters along the road and across it from the camera that pixels show, and those that each covers; [N,H,W] or less."""
 
-    along_m: Tensor
-    across_m: Tensor
-    step_along_m: Tensor
-    step_across_m: Tensor
+    along_m: Values
+    across_m: Values
+    step_along_m: Values
+    step_across_m: Values
 
 
 def observe(lanes: Tensor, line_logits: Tensor, start_m: Tensor) -> Road:
@@ -139,40 +153,54 @@ def rows_of(y: Tensor, width: int, road: Road, camera: Camera) -> Rows:
     )
 
 
-def markings(ground: Ground, road: Road, edge_m: Tensor) -> Tensor:
+@jitable
+def ground_at(rows: Rows, x: Values) -> Ground:
+    """Return the ground at some columns [W]."""
+    along_m, across_m = rows.along_m + rows.along_slope * x, rows.across_m + rows.across_slope * x
+    return Ground(along_m, across_m, rows.step_along_m, maximum(abs(across_m) * rows.growth, rows.pixel_m))
+
+
+@jitable
+def markings(ground: Ground, paint: Paint, edge_m: Values) -> Values:
     """Return the share of each pixel that dashed lines, edge lines and crossings cover, given its meters beyond the road's edge."""
-    lanes = (ground.across_m - road.line_m) / LANE_M
-    nearest = lanes.round().clamp(LINES[0], LINES[-1])
-    of_lines, of_crossings = road.opacities[:, None].split([len(LINES), 1], dim=2)
-    opacity = of_lines.expand(-1, lanes.shape[1], -1).gather(2, nearest.long() - LINES[0])
-    along_m = ground.along_m + road.along_m
+    lanes = (ground.across_m - paint.line_m) / LANE_M
+    nearest = clamp(rounded(lanes), _LINES[0], _LINES[-1])
+    opacity = paint.of_lines[0]
+    for number in range(1, len(_LINES)):
+        opacity = where(nearest == _LINES[number], paint.of_lines[number], opacity)
+    along_m = ground.along_m + paint.along_m
     on_line = _covered(LANE_M * (lanes - nearest), LINE_M, ground.step_across_m)
     dashes = opacity * on_line * _stripes(along_m, DASH_M, DASH_PERIOD_M, ground.step_along_m)
 
-    edges = of_lines.amax(2, keepdim=True) * _covered(edge_m - EDGE_LINE_M, LINE_M, ground.step_across_m)
-    is_crossing = of_crossings * _stripes(along_m, CROSSING_M, CROSSING_PERIOD_M, ground.step_along_m)
-    zebra = _stripes(ground.across_m + road.aside_m, ZEBRA_M, 2 * ZEBRA_M, ground.step_across_m)
-    return torch.lerp(torch.maximum(dashes * (edge_m < EDGE_LINE_M), edges), zebra * (edge_m < EDGE_LINE_M), is_crossing)
+    edges = paint.of_edges * _covered(edge_m - EDGE_LINE_M, LINE_M, ground.step_across_m)
+    is_crossing = paint.of_crossings * _stripes(along_m, CROSSING_M, CROSSING_PERIOD_M, ground.step_along_m)
+    zebra = _stripes(ground.across_m + paint.aside_m, ZEBRA_M, 2.0 * ZEBRA_M, ground.step_across_m)
+    is_inside = edge_m < EDGE_LINE_M
+    return lerp(maximum(where(is_inside, dashes, 0.0), edges), where(is_inside, zebra, 0.0), is_crossing)
 
 
-def curbs(ground: Ground, edge_m: Tensor) -> tuple[Tensor, Tensor]:
+@jitable
+def curbs(ground: Ground, edge_m: Values) -> tuple[Values, Values]:
     """Return the factor on the light of each pixel, and whether it is near enough to the road's edge to show the road's stone."""
-    face_m = ground.across_m.abs().clamp(max=MAX_ASIDE_M) * (CURB_M / CAMERA_HEIGHT_M)
-    gain = torch.ones_like(edge_m)
-    for number, ((_, before), (start_m, brightness)) in enumerate(itertools.pairwise([(0, 1.0), *CURB])):
-        beyond_m = edge_m - start_m - (face_m if number > FACE else 0)
-        gain = gain + (brightness - before) * (0.5 + beyond_m / ground.step_across_m).clamp(0, 1)
+    face_m = minimum(abs(ground.across_m), MAX_ASIDE_M) * (CURB_M / CAMERA_HEIGHT_M)
+    pixels_per_m, change, before = 1.0 / ground.step_across_m, 0.0, 1.0
+    for number in range(len(CURB)):
+        start_m, brightness = CURB[number]
+        beyond_m = edge_m - start_m - (face_m if number > FACE else 0.0)
+        change, before = change + (brightness - before) * clamp(0.5 + beyond_m * pixels_per_m, 0.0, 1.0), brightness
     is_stone = (edge_m > CURB[0][0]) & (edge_m < face_m + CURB[-1][0])
-    return torch.lerp(torch.ones_like(gain), gain, (EDGE_FADE * (EDGE_REACH_M - edge_m.abs())).clamp(0, 1)), is_stone
+    return 1.0 + change * clamp(EDGE_FADE * (EDGE_REACH_M - abs(edge_m)), 0.0, 1.0), is_stone
 
 
-def _stripes(place_m: Tensor, stripe_m: float, period_m: float, pixel_m: Tensor) -> Tensor:
+@jitable
+def _stripes(place_m: Values, stripe_m: float, period_m: float, pixel_m: Values) -> Values:
     """Return the share of a pixel that stripes cover which repeat in the middle of each period."""
-    sharp = _covered(place_m % period_m - period_m / 2, stripe_m, pixel_m)
-    return torch.where(pixel_m < period_m - stripe_m, sharp, stripe_m / period_m)
+    sharp = _covered(remainder(place_m, period_m) - period_m / 2.0, stripe_m, pixel_m)
+    return where(pixel_m < period_m - stripe_m, sharp, stripe_m / period_m)
 
 
-def _covered(distance_m: Tensor, stripe_m: float, pixel_m: Tensor) -> Tensor:
+@jitable
+def _covered(distance_m: Values, stripe_m: float, pixel_m: Values) -> Values:
     """Return the share of a pixel that a stripe covers, given the distance between their middles."""
-    overlap_m = ((stripe_m + pixel_m) / 2 - distance_m.abs()).clamp(0.0, stripe_m)
-    return (overlap_m / pixel_m).clamp(max=1)
+    overlap_m = clamp((stripe_m + pixel_m) / 2.0 - abs(distance_m), 0.0, stripe_m)
+    return minimum(overlap_m / pixel_m, 1.0)

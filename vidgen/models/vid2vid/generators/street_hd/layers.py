@@ -12,6 +12,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
+from vidgen.models.kernels.formulas import Values, clamp, jitable, maximum, where
 from vidgen.models.vid2vid.generators.street_hd import grids
 from vidgen.models.vid2vid.generators.street_hd.background import is_one_of
 from vidgen.models.vid2vid.generators.street_hd.catalog import CROP, CROP_SIZE, FOCAL_LENGTH, GROUND, Surface
@@ -92,14 +93,13 @@ def draw(textures: Textures | None, sheet: Sheet, surfaces: Tensor, image: Tenso
         owners = (first_objects + owners).flatten()[blocks]
         pixels = _pixels(textures, sheet, owners, angles[blocks], drops[blocks], behind[blocks])
         colors, opacity, cover = (pixels * is_used.flatten()[blocks, None]).split([3, 1, 1])
-        a, b, c, d = width * sheet.motions[owners].T[..., None]
-        motion = cover * torch.stack([a + b * x[blocks], c + d * y[blocks]])
+        motion = cover * torch.stack(flow_at((width * sheet.motions[owners, None]).unbind(-1), x[blocks], y[blocks]))
         light, moving = canvas[:, blocks].split([4, 3])
-        over = torch.cat([colors, opacity]) + light * (1 - opacity), torch.cat([motion, cover]) + moving * (1 - cover)
-        canvas = canvas.index_copy(1, blocks, torch.cat(over))
+        both = over(torch.cat([colors, opacity]), light, opacity), over(torch.cat([motion, cover]), moving, cover)
+        canvas = canvas.index_copy(1, blocks, torch.cat(both))
 
     colors, opacity, motion, cover = _out_of_blocks(canvas, (count, height, width)).split([3, 1, 2, 1], dim=1)
-    return Covered(colors + (image + 1) * (1 - opacity) - 1, motion + flow * (1 - cover), opacity)
+    return Covered(over(colors, image + 1, opacity) - 1, over(motion, flow, cover), opacity)
 
 
 def _pixels(textures: Textures | None, sheet: Sheet, owners: Tensor, angles: Tensor, drops: Tensor, behind: Tensor) -> Tensor:
@@ -107,7 +107,7 @@ def _pixels(textures: Textures | None, sheet: Sheet, owners: Tensor, angles: Ten
 
     Returns the colors from 0 to 2 times the opacity, that opacity, and the opacity without the shadow.
     """
-    across, down = _in_crop(sheet.objects.box[owners][:, None], angles, drops)
+    across, down = in_crop(sheet.objects.box[owners][:, None].unbind(-1), angles, drops)
     *fields, step_across, step_down = _sampled(sheet.maps, owners[:, None], across, down)
     crop = Crops(*fields)
     styles = sheet.objects.style[owners, None].expand_as(across)
@@ -115,13 +115,45 @@ def _pixels(textures: Textures | None, sheet: Sheet, owners: Tensor, angles: Ten
     paints = sheet.objects.paint[owners].T[..., None]
     colors = places.as_colors() if textures is None else shaded(textures(places), paints, crop.gain, crop.sheen)
 
-    # The shadow fades out toward the edge of the crop, and nothing lies beyond it.
-    inside = (SHADOW_FADE * (0.5 - torch.maximum((across - 0.5).abs(), (down - 0.5).abs()))).clamp(0, 1)
-    is_shown = (inside > 0) & ~((behind == Surface.POLE) & is_solid(styles))
-    cover = (0.5 + crop.distance * sheet.cell_px[owners, None]).clamp(0, 1) * is_shown
-    shadow = crop.shadow * inside * is_one_of(behind, GROUND)
-    opacity = torch.lerp(shadow, torch.ones_like(shadow), cover)
-    return sheet.opacity[owners, None] * torch.cat([cover * (colors + 1).clamp(0, 2), opacity[None], cover[None]])
+    is_hidden = (behind == Surface.POLE) & is_solid(styles)
+    cover, opacity = coverage(
+        across, down, crop.distance * sheet.cell_px[owners, None], crop.shadow, is_hidden, is_one_of(behind, GROUND)
+    )
+    return sheet.opacity[owners, None] * torch.cat([premultiplied(colors, cover), opacity[None], cover[None]])
+
+
+@jitable
+def coverage(
+    across: Values, down: Values, inside_px: Values, shadow: Values, is_hidden: Values, is_on_ground: Values
+) -> tuple[Values, Values]:
+    """Return the share of a pixel that an object covers at some shares of its crop, without its shadow and with it.
+
+    The shadow fades out toward the edge of the crop, and nothing lies beyond it.
+    """
+    in_reach = clamp(SHADOW_FADE * (0.5 - maximum(abs(across - 0.5), abs(down - 0.5))), 0.0, 1.0)
+    cover = where((in_reach > 0.0) & ~is_hidden, clamp(0.5 + inside_px, 0.0, 1.0), 0.0)
+    return cover, over(cover, where(is_on_ground, shadow * in_reach, 0.0), cover)
+
+
+@jitable
+def premultiplied(color: Values, cover: Values) -> Values:
+    """Convert a color in -1..1 to one from 0 to 2, times the share of the pixel that has it."""
+    return cover * clamp(color + 1.0, 0.0, 2.0)
+
+
+@jitable
+def over(front: Values, back: Values, opacity: Values) -> Values:
+    """Lay a value that is multiplied by its opacity over another one.
+
+    Source: Porter and Duff, "Compositing Digital Images", SIGGRAPH 1984.
+    """
+    return front + back * (1.0 - opacity)
+
+
+@jitable
+def flow_at(motion: tuple[Values, ...], x: Values, y: Values) -> tuple[Values, Values]:
+    """Return an object's flow at a position, given its `Sheet.motions`."""
+    return motion[0] + motion[1] * x, motion[2] + motion[3] * y
 
 
 def _chosen(is_used: Tensor) -> Tensor:
@@ -133,11 +165,21 @@ def _chosen(is_used: Tensor) -> Tensor:
     return is_used.nonzero()[:, 0]
 
 
-def _in_crop(box: Tensor, angles: Tensor, drops: Tensor) -> tuple[Tensor, Tensor]:
-    """Convert places on the cylinder to shares of the crop of a box [...,4], from 0 to 1."""
+@jitable
+def in_crop(box: tuple[Values, ...], angle: Values, drop: Values) -> tuple[Values, Values]:
+    """Convert a place on the cylinder to shares of the crop of a box, from 0 to 1."""
     left, top, right, bottom = CROP
-    middle_angle, middle_drop, width, height = box.unbind(-1)
-    return ((angles - middle_angle) / width - left) / (right - left), ((drops - middle_drop) / height - top) / (bottom - top)
+    middle_angle, middle_drop, width, height = box
+    return ((angle - middle_angle) / width - left) / (right - left), ((drop - middle_drop) / height - top) / (bottom - top)
+
+
+@jitable
+def overlaps_crop(box: tuple[Values, ...], across: Values, down: Values, blocks_per_row: float) -> Values:
+    """Tell whether a block whose middle lies at these shares of the crop of a box reaches into that crop."""
+    left, top, right, bottom = CROP
+    half_block = 0.5 / (FOCAL_LENGTH * blocks_per_row)
+    is_beside = abs(across - 0.5) < 0.5 + half_block / (box[2] * (right - left))
+    return is_beside & (abs(down - 0.5) < 0.5 + half_block / (box[3] * (bottom - top)))
 
 
 def _sampled(maps: Tensor, owners: Tensor, across: Tensor, down: Tensor) -> Tensor:
@@ -150,13 +192,9 @@ def _sampled(maps: Tensor, owners: Tensor, across: Tensor, down: Tensor) -> Tens
 def _touched_blocks(sheet: Sheet, angles: Tensor, drops: Tensor) -> Tensor:
     """Tell which blocks each object or its shadow may touch, bool [N,K,B], given `Sheet.on_cylinder` of the blocks."""
     count, rows, columns = drops.shape
-    box = sheet.objects.box.view(count, -1, 1, 1, 4)
-    across, down = _in_crop(box, angles, drops[:, None])
-    left, top, right, bottom = CROP
-    half_block = 0.5 / (FOCAL_LENGTH * columns)
-    is_in_crop = ((across - 0.5).abs() < 0.5 + half_block / (box[..., 2] * (right - left))) & (
-        (down - 0.5).abs() < 0.5 + half_block / (box[..., 3] * (bottom - top))
-    )
+    box = sheet.objects.box.view(count, -1, 1, 1, 4).unbind(-1)
+    across, down = in_crop(box, angles, drops[:, None])
+    is_in_crop = overlaps_crop(box, across, down, columns)
 
     owners = torch.arange(len(sheet.opacity), device=drops.device)[:, None]
     across, down = (shares.expand_as(down).reshape(len(owners), -1) for shares in (across, down))

@@ -12,7 +12,7 @@ import torch
 from torch import Tensor
 
 from vidgen.models.networks.layers import beside, without_autocast
-from vidgen.models.vid2vid.generators.street_hd import background, fast, grids, ground, tracks, walls
+from vidgen.models.vid2vid.generators.street_hd import background, grids, ground, tracks, walls
 from vidgen.models.vid2vid.generators.street_hd.background import Scenery
 from vidgen.models.vid2vid.generators.street_hd.camera import NUM_OUTLINE_CHANNELS, Camera, Fit, fit_motion, outlines
 from vidgen.models.vid2vid.generators.street_hd.catalog import CELL_PX, FOCAL_LENGTH, LOT_M, UPRIGHT, Group, Surface
@@ -180,7 +180,7 @@ def _fit(geometry: Geometry, before: Tensor, now: Tensor, expected: Camera, prec
     """Fit the camera's motion. Nothing is farther away than the ground."""
     _, y = grids.positions(now, frame_height)
     disparity = torch.maximum(geometry.log_nearest.exp(), y - expected.horizon[:, None])
-    return fit_motion(before, now, disparity, geometry.trust, expected, precision, frame_height, fast.normal_equations)
+    return fit_motion(before, now, disparity, geometry.trust, expected, precision, frame_height)
 
 
 def _follow_camera(

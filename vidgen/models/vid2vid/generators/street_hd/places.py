@@ -16,6 +16,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from vidgen.models.kernels.formulas import Values, jitable
 from vidgen.models.networks import planes
 from vidgen.models.networks.optional import OptionalConv2d
 from vidgen.models.vid2vid.generators.street_hd import grids
@@ -136,8 +137,13 @@ def turn_of(objects: Objects) -> Tensor:
 
 def shaded(texels: Tensor, paint: Tensor, gain: Tensor, sheen: Tensor) -> Tensor:
     """Return colors [3,...] in -1..1, given texels [4,...], a paint [3,...] and the light [...] of `Crops`."""
-    reflectance = torch.addcmul(texels[:3] + UNTRAINED_LEVEL, texels[3:], 2 * paint)
-    return torch.addcmul(sheen - 1, reflectance, gain)
+    return lit_texel(texels[:3], texels[3:], paint, gain, sheen)
+
+
+@jitable
+def lit_texel(color: Values, painted: Values, paint: Values, gain: Values, sheen: Values) -> Values:
+    """Do the same for a texel's color, and the share of it that takes the paint."""
+    return (color + UNTRAINED_LEVEL + 2.0 * paint * painted) * gain + (sheen - 1.0)
 
 
 def of_kinds(styles: Tensor, values: list[bool]) -> Tensor:

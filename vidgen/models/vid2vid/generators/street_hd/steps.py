@@ -11,7 +11,7 @@ from torch import Tensor
 
 from vidgen.models.networks import noise
 from vidgen.models.vid2vid.explanation import flow_colors
-from vidgen.models.vid2vid.generators.street_hd import cast, fast, grids, perception, tracks
+from vidgen.models.vid2vid.generators.street_hd import cast, decoder, grids, perception, tracks
 from vidgen.models.vid2vid.generators.street_hd.cast import Cast
 from vidgen.models.vid2vid.generators.street_hd.network import NUM_CHANCES, Picture, StreetNetwork
 from vidgen.models.vid2vid.generators.street_hd.perception import Memory, Sight
@@ -123,7 +123,7 @@ class StreetSteps:
         scene, picture = drawn
         self._before = picture.image if self._frame is None else self._frame
         blending = self._network.blending(picture, self._before, self._fixed_mask)
-        self._frame = fast.blended(picture.image, self._before, picture.flow, blending.mask)
+        self._frame = decoder.blended(picture.image, self._before, picture.flow, blending.mask)
         return self._frame, scene.report
 
     def explain(self, drawn: tuple[Scene, Picture]) -> dict[str, Tensor]:

@@ -2,173 +2,230 @@
 
 from __future__ import annotations
 
+from typing import Any, NamedTuple
+
+import numpy as np
 import torch
 from torch import Tensor
 
-from vidgen.models.kernels import compiler
-from vidgen.models.kernels.compiler import Kernel, dense, scratch
-from vidgen.models.kernels.language import (
-    INDEX,
-    INT,
-    Array,
-    Span,
-    Value,
-    Variable,
-    lerp,
-    loop,
-    maximum,
-    require_shape,
-    rows_of,
-    transposed,
-    value,
-    when,
-    where,
-)
+from vidgen.models.kernels import choice
+from vidgen.models.kernels.formulas import clamp, jitable, lerp
+from vidgen.models.kernels.loops import Kernel, require_shape
 from vidgen.models.networks.derived import derived
-from vidgen.models.vid2vid.generators.street_hd import layers
-from vidgen.models.vid2vid.generators.street_hd.catalog import CROP, CROP_SIZE, FOCAL_LENGTH, Surface
+from vidgen.models.vid2vid.generators.street_hd import grids, layers
+from vidgen.models.vid2vid.generators.street_hd.catalog import CROP_SIZE, Surface
 from vidgen.models.vid2vid.generators.street_hd.fast.scenery import is_ground
-from vidgen.models.vid2vid.generators.street_hd.fast.texels import Reader, between, packed
-from vidgen.models.vid2vid.generators.street_hd.layers import BLOCK_PX, Covered, Sheet
-from vidgen.models.vid2vid.generators.street_hd.places import UNTRAINED_LEVEL, is_solid
+from vidgen.models.vid2vid.generators.street_hd.fast.texels import Lookups, Mipmaps, aim, between, lookups_for, packed, read
+from vidgen.models.vid2vid.generators.street_hd.layers import (
+    BLOCK_PX,
+    BOTTOM,
+    NUM_LAYERS,
+    REACH_PX,
+    Covered,
+    Sheet,
+    coverage,
+    flow_at,
+    in_crop,
+    over,
+    overlaps_crop,
+    premultiplied,
+)
+from vidgen.models.vid2vid.generators.street_hd.places import is_solid, lit_texel
 from vidgen.models.vid2vid.generators.street_hd.textures import Textures
 
-_CROP_ANGLE, _CROP_DROP, _PER_ANGLE, _PER_DROP, _OPACITY, _CELL_PX, _LEFT, _WIDTH, _IS_SOLID, _PAINT = range(10)
-_MOTION = _PAINT + 3
-"""The columns of the table of objects. The first four are the corner of the crop on the cylinder, and its inverse sides."""
+_NUM_PIXELS = BLOCK_PX**2
+_ACROSS, _DOWN, _DISTANCE, _SHADOW, _GAIN, _SHEEN, _STEP_ACROSS, _STEP_DOWN = range(8)
+_NUM_FIELDS = 8
+"""Those of `Sheet.maps`."""
+
+
+class _Objects(NamedTuple):
+    """The K objects of one frame; see `Sheet`.
+
+    Attributes:
+        maps, inside_px: [K,h,w,_NUM_FIELDS] and [K,h,w,1].
+        regions: [K,2], the left edge and the width of each one's texture.
+        motions: [K,4], in pixels.
+    """
+
+    maps: Any
+    inside_px: Any
+    boxes: Any
+    regions: Any
+    paints: Any
+    motions: Any
+    opacity: Any
+    cell_px: Any
+    is_solid: Any
+
+
+class _Places(NamedTuple):
+    """Where the pixels of a frame lie: see `grids.positions` and `Sheet.on_cylinder`. The last two are for the blocks."""
+
+    x: Any
+    y: Any
+    angles: Any
+    drops: Any
+    block_angles: Any
+    block_drops: Any
+
+
+class _Block(NamedTuple):
+    """Room for one object in the P pixels of a block.
+
+    Attributes:
+        shares: [2,P], where they lie in its crop.
+        fields: [_NUM_FIELDS,P], its maps there.
+        behind: [P], the surfaces of the background.
+        covers: [2,P], see `layers.coverage`.
+    """
+
+    shares: np.ndarray
+    fields: np.ndarray
+    behind: np.ndarray
+    covers: np.ndarray
+    lookups: Lookups
 
 
 def covered(textures: Textures, sheet: Sheet, surfaces: Tensor, image: Tensor, flow: Tensor) -> Covered:
     """See `layers.draw`. The kernel writes into the flow."""
-    if not compiler.suit(image, sheet.maps, textures.detail):
+    if not choice.suit(image, flow, sheet.maps, textures.detail):
         return layers.draw(textures, sheet, surfaces, image, flow)
     count, height, width = surfaces.shape
-    middles, sides = sheet.objects.box.chunk(2, dim=1)
-    first, last = sides.new_tensor(CROP).chunk(2)
-    columns = [middles + sides * first, 1 / (sides * (last - first)), sheet.opacity[:, None], sheet.cell_px[:, None]]
-    of_styles = textures.regions.T[sheet.objects.style], is_solid(sheet.objects.style)[:, None]
-    objects = torch.cat([*columns, *of_styles, sheet.objects.paint, sheet.motions], dim=1)
-
-    per_frame = (objects, sheet.maps[0].permute(1, 2, 0).unflatten(0, (-1, CROP_SIZE[0])), sheet.inside_px)
-    result = Covered(image.clone(memory_format=torch.contiguous_format), dense(flow), sides.new_zeros(count, 1, height, width))
-    _draw(
-        *(values.contiguous().unflatten(0, (count, -1)) for values in per_frame),
-        *sheet.on_cylinder(surfaces[:, ::BLOCK_PX, ::BLOCK_PX]),
-        *sheet.on_cylinder(surfaces),
-        dense(surfaces),
-        *derived(textures, packed),
-        scratch(7, BLOCK_PX, BLOCK_PX),
-        *result,
-        num_halvings=textures.num_halvings,
+    require_shape(image, count, 3, height - height % BLOCK_PX, width - width % BLOCK_PX)
+    require_shape(flow, count, 2, *image.shape[2:])
+    require_shape(surfaces, count, *image.shape[2:])
+    require_shape(sheet.maps, 1, _NUM_FIELDS, len(sheet.opacity) * CROP_SIZE[0], CROP_SIZE[1])
+    objects = _Objects(
+        maps=sheet.maps[0].permute(1, 2, 0).unflatten(0, (-1, CROP_SIZE[0])),
+        inside_px=sheet.inside_px[..., None],
+        boxes=sheet.objects.box,
+        regions=textures.regions.T[sheet.objects.style],
+        paints=sheet.objects.paint,
+        motions=width * sheet.motions,
+        opacity=sheet.opacity,
+        cell_px=sheet.cell_px,
+        is_solid=is_solid(sheet.objects.style),
     )
+    (x, y), (angles, drops) = grids.positions(surfaces, height / width), sheet.on_cylinder(surfaces)
+    block_angles, block_drops = sheet.on_cylinder(surfaces[:, ::BLOCK_PX, ::BLOCK_PX])
+
+    result = Covered(
+        image.clone(memory_format=torch.contiguous_format), flow.contiguous(), image.new_zeros(count, 1, height, width)
+    )
+    for n in range(count):
+        own = _Objects(*(field.unflatten(0, (count, -1))[n] for field in objects))
+        places = _Places(x, y[:, 0], angles, drops[n], block_angles, block_drops[n])
+        _draw(derived(textures, packed), own, places, surfaces[n], Covered(*(planes[n] for planes in result)))
     return result
 
 
 @Kernel
 def _draw(
-    objects: Array,
-    maps: Array,
-    inside_px: Array,
-    block_angles: Array,
-    block_drops: Array,
-    angles: Array,
-    drops: Array,
-    surfaces: Array,
-    words: Array,
-    scales: Array,
-    canvas: Array,
-    image: Array,
-    flow: Array,
-    opacity: Array,
-    *,
-    num_halvings: int,
+    rows: tuple[int, int], mipmaps: Mipmaps, objects: _Objects, places: _Places, surfaces: np.ndarray, result: Covered
 ) -> None:
-    count, num_rows, num_columns = block_drops.shape
-    require_shape(surfaces, count, BLOCK_PX * num_rows, BLOCK_PX * num_columns)
-    require_shape(maps, count, objects.shape[1], *CROP_SIZE, 8)
-    _, height, width = surfaces.shape
-    for planes, num_channels in ((image, 3), (flow, 2), (opacity, 1)):
-        require_shape(planes, count, num_channels, height, width)
-    reader, whole = Reader(words, scales, num_halvings), Span(0)
-    half_block = 0.5 / (FOCAL_LENGTH * num_columns)
-
-    for n, block_row in rows_of(block_drops, axis=1):
-        for block_column in loop(num_columns):
-            top, span = BLOCK_PX * block_row, Span(BLOCK_PX * block_column)
-
-            # Each object goes below the nearer ones.
-            depth = Variable(value(0, INDEX))
-            for number in loop(objects.shape[1]):
-                one = objects.part(n, number)
-                across, down = _in_crop(one, block_angles[block_column], block_drops[n, block_row, block_column])
-                is_in_crop = (abs(across - 0.5) < 0.5 + half_block * one[_PER_ANGLE]) & (
-                    abs(down - 0.5) < 0.5 + half_block * one[_PER_DROP]
-                )
-                is_wanted = is_in_crop & (one[_OPACITY] > 0.0) & (depth.value < layers.NUM_LAYERS)
-                with when(is_wanted), when(_at(inside_px.part(n, number), across, down) > -layers.REACH_PX):
-                    with when(depth.value < 1):
-                        for row in loop(BLOCK_PX):
-                            for channel in range(7):
-                                canvas[channel, row, whole] = 0.0
-                    depth.value += 1
-                    for row in loop(BLOCK_PX):
-                        place = _in_crop(one, angles[span], drops[n, top + row, span])
-                        behind = surfaces[n, top + row, span].to(INT)
-                        *light, cover = _pixels(reader, one, maps.part(n, number), *place, behind)
-                        across_px = one[_MOTION] * width + one[_MOTION + 1] * (span.places() + 0.5 - 0.5 * width)
-                        down_px = one[_MOTION + 2] * width + one[_MOTION + 3] * (top + row + 0.5 - 0.5 * height)
-                        for first, channels in ((0, light), (4, [cover * across_px, cover * down_px, cover])):
-                            uncovered = 1 - canvas[first + len(channels) - 1, row, whole]
-                            for channel, added in enumerate(channels, start=first):
-                                canvas[channel, row, whole] += uncovered * added
-
-            with when(depth.value > 0):
-                for row in loop(BLOCK_PX):
-                    opacity[n, 0, top + row, span] = canvas[3, row, whole]
-                    for channel in range(3):
-                        below = (image[n, channel, top + row, span] + 1) * (1 - canvas[3, row, whole])
-                        image[n, channel, top + row, span] = canvas[channel, row, whole] + below - 1
-                    for axis in range(2):
-                        below = flow[n, axis, top + row, span] * (1 - canvas[6, row, whole])
-                        flow[n, axis, top + row, span] = canvas[4 + axis, row, whole] + below
+    num_rows, num_columns = places.block_drops.shape
+    pairs, fields = np.empty((2, 2, _NUM_PIXELS), np.float32), np.empty((_NUM_FIELDS, _NUM_PIXELS), np.float32)
+    block = _Block(pairs[0], fields, np.empty(_NUM_PIXELS, np.int32), pairs[1], lookups_for(mipmaps, _NUM_PIXELS))
+    depths = np.empty(num_columns, np.int64)
+    owners = np.empty((num_columns, NUM_LAYERS), np.uint32)
+    for row in range(rows[0], num_rows, rows[1]):
+        _find_owners(objects, places, row, owners, depths)
+        for column in range(num_columns):
+            for depth in range(depths[column] - 1, -1, -1):
+                corner = np.uint32(BLOCK_PX * row), np.uint32(BLOCK_PX * column)
+                _read_crop(objects, owners[column, depth], places, surfaces, corner, block)
+                _paint(mipmaps, objects, owners[column, depth], block)
+                _lay_over(objects, owners[column, depth], places, corner, block, result)
 
 
-def _pixels(reader: Reader, one: Array, maps: Array, across: Value, down: Value, behind: Value) -> list[Value]:
-    """See `layers._pixels`."""
-    on_texture, below, distance, shadow, gain, sheen, *steps = _fields_at(maps, across, down)
-    *colors, painted = reader.read(4, (one[_LEFT], one[_WIDTH]), on_texture, below.clamp(0.0, layers.BOTTOM), *steps)
-    reflectances = (color + UNTRAINED_LEVEL + 2 * painted * one[_PAINT + channel] for channel, color in enumerate(colors))
-
-    inside = (layers.SHADOW_FADE * (0.5 - maximum(abs(across - 0.5), abs(down - 0.5)))).clamp(0, 1)
-    is_shown = (inside > 0.0) & ~(behind.equals(int(Surface.POLE)) & (one[_IS_SOLID] > 0.0))
-    cover = where(is_shown, (0.5 + distance * one[_CELL_PX]).clamp(0, 1), 0.0)
-    shadow = where(is_ground(behind), shadow * inside, 0.0)
-    lit = [cover * (sheen + gain * reflectance).clamp(0, 2) for reflectance in reflectances]
-    return [one[_OPACITY] * channel for channel in (*lit, shadow + (1 - shadow) * cover, cover)]
-
-
-def _in_crop(one: Array, angle: Value, drop: Value) -> tuple[Value, Value]:
-    return (angle - one[_CROP_ANGLE]) * one[_PER_ANGLE], (drop - one[_CROP_DROP]) * one[_PER_DROP]
+@jitable
+def _find_owners(objects: _Objects, places: _Places, row: int, owners: np.ndarray, depths: np.ndarray) -> None:
+    """List the nearest objects that may touch each block of a row, and count them; see `layers._touched_blocks`."""
+    for column in range(len(depths)):
+        depths[column] = 0
+    for owner in range(len(objects.boxes)):
+        box = _four(objects.boxes, owner)
+        for column in range(len(depths) if objects.opacity[owner] > 0.0 else 0):
+            across, down = in_crop(box, places.block_angles[column], places.block_drops[row, column])
+            is_wanted = overlaps_crop(box, across, down, np.float32(len(depths))) and depths[column] < NUM_LAYERS
+            if is_wanted and _interpolated(objects.inside_px, owner, _cells_around(across, down), 0) > -REACH_PX:
+                owners[column, depths[column]] = owner
+                depths[column] += 1
 
 
-def _cells_around(across: Value, down: Value) -> tuple[Value, Value, Value, Value]:
-    """Return the row above a place in a crop and the share of the next one, and the same for the column on its left."""
-    rows, columns = CROP_SIZE
-    return *between(rows * down - 0.5, rows - 1), *between(columns * across - 0.5, columns - 1)
+@jitable
+def _read_crop(
+    objects: _Objects, owner: int, places: _Places, surfaces: np.ndarray, corner: tuple[int, int], block: _Block
+) -> None:
+    """Find where the pixels of a block lie in an object's crop, and interpolate its maps there."""
+    box, maps, (shares, fields, behind, _, _) = _four(objects.boxes, owner), objects.maps, block
+    for pixel in range(_NUM_PIXELS):
+        row, column = corner[0] + pixel // BLOCK_PX, corner[1] + pixel % BLOCK_PX
+        shares[0, pixel], shares[1, pixel], behind[pixel] = places.angles[column], places.drops[row, column], surfaces[row, column]
+    for pixel in range(_NUM_PIXELS):
+        shares[0, pixel], shares[1, pixel] = in_crop(box, shares[0, pixel], shares[1, pixel])
+    for pixel in range(_NUM_PIXELS):
+        cells = _cells_around(shares[0, pixel], shares[1, pixel])
+        for field in range(_NUM_FIELDS):
+            fields[field, pixel] = _interpolated(maps, owner, cells, field)
 
 
-def _at(crop: Array, across: Value, down: Value) -> Value:
-    """Interpolate a map [h,w] at one place."""
-    top, lower_share, left, right_share = _cells_around(across, down)
-    upper, lower = (lerp(crop[row, left], crop[row, left + 1], right_share) for row in (top, top + 1))
-    return lerp(upper, lower, lower_share)
+@jitable
+def _paint(mipmaps: Mipmaps, objects: _Objects, owner: int, block: _Block) -> None:
+    """Compute the covers of an object in a block, and its premultiplied colors in `lookups.colors`; see `layers._pixels`."""
+    shares, fields, behind, covers, lookups = block
+    left, width = objects.regions[owner, 0], objects.regions[owner, 1]
+    for pixel in range(_NUM_PIXELS):
+        down = clamp(fields[_DOWN, pixel], 0.0, BOTTOM)
+        place = fields[_ACROSS, pixel], down, fields[_STEP_ACROSS, pixel], fields[_STEP_DOWN, pixel]
+        aim(mipmaps, lookups, pixel, left, width, place)
+    read(mipmaps, lookups, _NUM_PIXELS)
+
+    opacity, cell_px, is_solid = objects.opacity[owner], objects.cell_px[owner], objects.is_solid[owner]
+    for pixel in range(_NUM_PIXELS):
+        is_hidden, is_on_ground = is_solid & (behind[pixel] == Surface.POLE), is_ground(behind[pixel])
+        inside_px, shadow = fields[_DISTANCE, pixel] * cell_px, fields[_SHADOW, pixel]
+        cover, with_shadow = coverage(shares[0, pixel], shares[1, pixel], inside_px, shadow, is_hidden, is_on_ground)
+        covers[0, pixel], covers[1, pixel] = opacity * cover, opacity * with_shadow
+    colors = lookups.colors
+    for channel in range(3):
+        paint = objects.paints[owner, channel]
+        for pixel in range(_NUM_PIXELS):
+            color = lit_texel(colors[channel, pixel], colors[3, pixel], paint, fields[_GAIN, pixel], fields[_SHEEN, pixel])
+            colors[channel, pixel] = premultiplied(color, covers[0, pixel])
 
 
-def _fields_at(maps: Array, across: Value, down: Value) -> list[Value]:
-    """Interpolate maps [h,w,8] at a vector of places. The eight fields of one place are also a vector."""
-    cells, halves = _cells_around(across, down), []
-    for lane in range(across.lanes):
-        top, lower_share, left, right_share = (part.pick(lane) for part in cells)
-        upper, lower = (lerp(maps[row, left, Span(0)], maps[row, left + 1, Span(0)], right_share) for row in (top, top + 1))
-        halves.append(lerp(upper, lower, lower_share).halves())
-    return [field for half in zip(*halves, strict=True) for field in transposed(half)]
+@jitable
+def _lay_over(objects: _Objects, owner: int, places: _Places, corner: tuple[int, int], block: _Block, result: Covered) -> None:
+    """Lay what `_paint` has drawn over a block of the frame."""
+    motion, colors, (image, flow, opacities) = _four(objects.motions, owner), block.lookups.colors, result
+    for pixel in range(_NUM_PIXELS):
+        row, column = corner[0] + pixel // BLOCK_PX, corner[1] + pixel % BLOCK_PX
+        cover, opacity = block.covers[0, pixel], block.covers[1, pixel]
+        if opacity > 0.0:
+            opacities[0, row, column] = over(opacity, opacities[0, row, column], opacity)
+            for channel in range(3):
+                image[channel, row, column] = over(colors[channel, pixel], image[channel, row, column] + 1.0, opacity) - 1.0
+            moved = flow_at(motion, places.x[column], places.y[row])
+            for axis in range(2):
+                flow[axis, row, column] = over(cover * moved[axis], flow[axis, row, column], cover)
+
+
+@jitable
+def _cells_around(across: float, down: float) -> tuple[tuple[int, float], tuple[int, float]]:
+    """Return `between` for the rows and for the columns of a crop."""
+    num_rows, num_columns = CROP_SIZE
+    return between(np.float32(num_rows) * down, num_rows), between(np.float32(num_columns) * across, num_columns)
+
+
+@jitable
+def _interpolated(maps: np.ndarray, owner: int, cells: tuple[tuple[int, float], ...], field: int) -> float:
+    (y, lower), (x, right) = cells
+    top = lerp(maps[owner, y, x, field], maps[owner, y, x + 1, field], right)
+    return lerp(top, lerp(maps[owner, y + 1, x, field], maps[owner, y + 1, x + 1, field], right), lower)
+
+
+@jitable
+def _four(table: np.ndarray, row: int) -> tuple[float, float, float, float]:
+    return table[row, 0], table[row, 1], table[row, 2], table[row, 3]

@@ -7,24 +7,9 @@ from typing import NamedTuple
 
 import cv2
 import numpy as np
-import torch
-from torch import Tensor
 
-from vidgen.models.kernels.language import (
-    FLOAT,
-    INDEX,
-    INT,
-    Array,
-    Number,
-    Span,
-    Value,
-    joined,
-    lerp,
-    maximum,
-    minimum,
-    transposed,
-    where,
-)
+from vidgen.models.kernels.formulas import Values, clamp, jitable, lerp, minimum
+from vidgen.models.networks.atlas import in_copies
 from vidgen.models.vid2vid.generators.street_hd.textures import Textures
 
 _BYTE = 256
@@ -35,12 +20,16 @@ class Mipmaps(NamedTuple):
     """`Textures.mipmaps` in bytes.
 
     Attributes:
-        words: int32 [H,W], with the first channel in the lowest byte.
+        words: uint32 [H,W], with the first channel in the lowest byte.
         scales: [C,2], the value of a byte of 0 in each channel, and the step from one byte to the next.
+        sides: the height and the width of the largest copy.
+        reduction: how many times smaller the last copy is.
     """
 
-    words: Tensor
-    scales: Tensor
+    words: np.ndarray
+    scales: np.ndarray
+    sides: tuple[float, float]
+    reduction: float
 
 
 def packed(textures: Textures) -> Mipmaps:
@@ -61,7 +50,8 @@ def packed(textures: Textures) -> Mipmaps:
         image[: shape[0], target] = cv2.resize(wide, None, fx=0.5, fy=1, interpolation=cv2.INTER_AREA)
     for source, target in _halvings(shape[0], textures.num_halvings):
         cv2.addWeighted(image[source][::2], 0.5, image[source][1::2], 0.5, 0, dst=image[target])
-    return Mipmaps(torch.from_numpy(image.view(np.int32)[..., 0]), torch.tensor(scales, dtype=torch.float32, device="cpu"))
+    sides = float(shape[0]), float(shape[1])
+    return Mipmaps(image.view(np.uint32)[..., 0], np.array(scales, np.float32), sides, 2.0**textures.num_halvings)
 
 
 def _halvings(length: int, count: int) -> list[tuple[slice, slice]]:
@@ -71,51 +61,69 @@ def _halvings(length: int, count: int) -> list[tuple[slice, slice]]:
     return list(itertools.pairwise(copies))
 
 
-class Reader(NamedTuple):
-    """The arrays of `Mipmaps` inside a kernel."""
+class Lookups(NamedTuple):
+    """Room for reading P pixels from `Mipmaps`: `aim` each of them, `read` them all, and then take their `colors`.
 
-    words: Array
-    scales: Array
-    num_halvings: int
+    Only a loop that reads its arrays in order is vectorized. So each step is a loop, and the scattered one only copies.
 
-    def read(self, num_channels: int, region: tuple[Value, Value], across: Value, down: Value, *steps: Value) -> list[Value]:
-        """See `sample_atlas`. The region is the left edge and the width of each lane's texture."""
-        height, width = (side / (2 - 0.5**self.num_halvings) for side in self.words.shape)
-        left, right_share = self._in_copies(across, steps[0], *region, width, self.words.shape[1] - 1)
-        top, lower_share = self._in_copies(down, steps[1], 0.0, height, height, self.words.shape[0] - 1)
+    Attributes:
+        firsts: uint32 [P], the upper left of the four texels around each place, counted along the rows.
+        shares: [2,P], those of the right texels and of the lower ones.
+        corners: uint32 [4,P], the words of the four texels.
+        colors: [C,P].
+    """
 
-        def window(lane: int) -> Value:
-            row, pair = top.pick(lane).to(INDEX), Span(left.pick(lane), 2)
-            return joined(self.words[row, pair], self.words[row + 1, pair])
-
-        corners, result = transposed([window(lane) for lane in range(top.lanes)]), []
-        for channel in range(num_channels):
-            levels = [(corner // _BYTE**channel % _BYTE).to(FLOAT) for corner in corners]
-            level = lerp(lerp(levels[0], levels[1], right_share), lerp(levels[2], levels[3], right_share), lower_share)
-            result.append(self.scales[channel, 0] + self.scales[channel, 1] * level)
-        return result
-
-    def _in_copies(self, place: Value, step: Value, start: Number, length: Value, side: Value, last: Value) -> tuple[Value, Value]:
-        scale: Number = 1.0
-        for halving in range(1, self.num_halvings + 1):
-            scale = where(step * length > 2 ** (halving - 0.5), 0.5**halving, scale)
-        texels = scale * length
-        inside = minimum(maximum((place - place.floor()) * texels, 0.5), texels - 0.5)
-        return between(2.0 * side * (1 - scale) + scale * start + inside - 0.5, last)
+    firsts: np.ndarray
+    shares: np.ndarray
+    corners: np.ndarray
+    colors: np.ndarray
 
 
-def between(position: Value, last: Number) -> tuple[Value, Value]:
-    """Return the first of the two indices up to `last` around a position, and the share of the second."""
-    position = within(position, 0, last)
-    first = minimum(position, last - 1).to(INT)
-    return first, position - first
+@jitable
+def lookups_for(mipmaps: Mipmaps, count: int) -> Lookups:
+    """Make room for so many pixels."""
+    shares, colors = np.empty((2, count), np.float32), np.empty((len(mipmaps.scales), count), np.float32)
+    return Lookups(np.empty(count, np.uint32), shares, np.empty((4, count), np.uint32), colors)
 
 
-def within(number: Value, low: Number, high: Number) -> Value:
-    """Clamp a number that becomes an index. NaN becomes the lower end."""
-    return minimum(maximum(number, low), high)
+@jitable
+def aim(mipmaps: Mipmaps, lookups: Lookups, pixel: int, left: float, width: float, place: tuple[float, ...]) -> None:
+    """Note where a pixel lies, given the region of its texture and the last four fields of `Places`; see `sample_atlas`."""
+    across, down, step_across, step_down = place
+    (num_rows, num_columns), (height, whole_width) = mipmaps.words.shape, mipmaps.sides
+    column, right = between(in_copies(across, step_across, left, width, whole_width, mipmaps.reduction), num_columns)
+    row, lower = between(in_copies(down, step_down, 0.0, height, height, mipmaps.reduction), num_rows)
+    lookups.firsts[pixel], lookups.shares[0, pixel], lookups.shares[1, pixel] = row * num_columns + column, right, lower
 
 
-def fields_at(table: Array, entries: Value) -> list[Value]:
-    """Read some rows of a table [N,4], and return each of its four columns as a vector."""
-    return transposed([table[entries.pick(lane), Span(0, 4)] for lane in range(entries.lanes)])
+@jitable
+def read(mipmaps: Mipmaps, lookups: Lookups, count: int) -> None:
+    """Interpolate the colors of the first pixels."""
+    words, below = mipmaps.words.reshape(-1), np.uint32(mipmaps.words.shape[1])
+    firsts, shares, corners, colors = lookups
+    for pixel in range(count):
+        upper, lower, step = firsts[pixel], firsts[pixel] + below, np.uint32(1)
+        corners[0, pixel], corners[1, pixel] = words[upper], words[upper + step]
+        corners[2, pixel], corners[3, pixel] = words[lower], words[lower + step]
+    for channel in range(len(colors)):
+        lowest, per_level = mipmaps.scales[channel, 0], mipmaps.scales[channel, 1]
+        for pixel in range(count):
+            top = lerp(_byte(corners[0, pixel], channel), _byte(corners[1, pixel], channel), shares[0, pixel])
+            bottom = lerp(_byte(corners[2, pixel], channel), _byte(corners[3, pixel], channel), shares[0, pixel])
+            colors[channel, pixel] = lowest + per_level * lerp(top, bottom, shares[1, pixel])
+
+
+@jitable
+def between(position: Values, count: int) -> tuple[Values, Values]:
+    """Return the first of two neighbors among `count` cells around a position, and the share of the second; also for NaN.
+
+    The middle of the first cell lies at 0.5.
+    """
+    position = clamp(position - 0.5, 0.0, np.float32(count - 1))
+    first = np.int32(minimum(position, np.float32(count - 2)))
+    return np.uint32(first), position - np.float32(first)  # Numba checks a signed index for its sign
+
+
+@jitable
+def _byte(word: Values, number: int) -> Values:
+    return np.float32(np.int32(word >> (8 * (number & 3)) & (_BYTE - 1)))

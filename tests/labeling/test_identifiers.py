@@ -128,6 +128,20 @@ def test_a_distant_person_is_covered_and_every_edit_warns_of_misses(caplog):
     assert caplog.text.count("can go undetected when distant or partly hidden") == 2
 
 
+def test_a_small_person_whose_box_ends_at_the_chest_is_looked_at_again(detector, monkeypatch):
+    film([boxes(person=np.s_[40:76, 200:212])])
+    select = detector.select
+
+    def without_head(pixels, size, names, min_score):
+        found = select(pixels, size, names, min_score)
+        is_whole_frame = tuple(size) == open_source("clip.mkv").size
+        return [Detection(one.name, one.score, (200, 52, 212, 76)) for one in found] if is_whole_frame else found
+
+    monkeypatch.setattr(detector, "select", without_head)
+    monkeypatch.setattr(detector, "sees", np.any)
+    assert covered(vidgen.edit("clip.mkv", blur="faces"))[41:46, 203:209].all()
+
+
 def test_a_doubtful_plate_of_the_size_of_its_car_is_dropped(detector, monkeypatch):
     film([boxes(**{"car": np.s_[20:100, 20:180], "license plate": A_PLATE})])
     select = detector.select

@@ -1,9 +1,11 @@
 """Finds the faces or license plates of a frame. They are often too small for the detector, but their owners are not.
 
 1. Detect them, and their owners, in the whole frame.
-2. Zoom in on the owners that have none yet.
-3. For people who still have no face, take the head, which the detector also sees from behind. Without one, estimate where an
-   upright person has it. A needless blur does less harm than a missing one.
+2. Look at small people again, enlarged. In the whole frame, their boxes often end at the chest, or join two of them.
+3. Zoom in on the owners that have none yet.
+4. For people who still have no face, take the head, which the detector also sees from behind. Without one, estimate where an
+   upright person has it. Small people always get that estimate: their face may be a neighbor's, and is soon lost by a tracker.
+   A needless blur does less harm than a missing one.
 """
 
 from __future__ import annotations
@@ -34,6 +36,12 @@ _MIN_HEAD_LENGTH = 0.1
 """Of the length of its person. An adult is about eight heads tall, so a smaller box would leave a part of the face out."""
 _MAX_ZOOMS = 18
 _ZOOM_MARGIN = 0.1
+_SMALL_PERSON_HEIGHTS = 1 / 3
+"""Of the frame. The detector's boxes are off by up to one of its 24 rows of patches, which is the head of such a person."""
+_CANDIDATE_SCORE, _MAX_CANDIDATES = 0.02, 9
+"""What may be a person gets a second look, as far as one mosaic has room."""
+_CANDIDATE_MARGIN = 0.6
+_ENLARGED_SCORE = 0.1
 
 
 @dataclass(frozen=True)
@@ -43,7 +51,7 @@ class IdentifierDetections:
     Attributes:
         detected: the best first.
         unmatched: the owners on which none was detected.
-        estimated: the heads of people on which no face was detected.
+        estimated: the heads of people on which no face was detected, and of small ones.
     """
 
     detected: list[FrameDetection]
@@ -54,11 +62,13 @@ class IdentifierDetections:
 def detect_identifiers(detector: ClipDetector, kind: Identifier, index: int) -> IdentifierDetections:
     """Find the faces or the plates of a frame."""
     owners = _detect_owners(detector, kind, index)
+    if kind.is_on_people:
+        owners = _with_second_look(owners, detector, index)
     found = [one for one in detector.detect(kind.phrase, index) if _is_plausible(one, kind, owners, detector)]
 
     large = [owner for owner in unmatched_owners(owners, found) if owner.length >= _MIN_ZOOM_PIXELS]
     zoomed = sorted(large, key=lambda owner: -owner.area)[:_MAX_ZOOMS]
-    crops = [_zoom_crop(search_area(owner), detector.size) for owner in zoomed]
+    crops = [_zoom_crop(search_area(owner), detector.size, _ZOOM_MARGIN) for owner in zoomed]
     phrases = sorted({kind.phrase, HEAD.phrase}) if kind.is_on_people else [kind.phrase]
     in_crops = list(detector.detect_in_crops(phrases, index, crops, _FAINT_FACE_SCORE if kind.is_on_people else MIN_SCORE))
     for one in (one for one in in_crops if one.name == kind.phrase):
@@ -73,10 +83,12 @@ def detect_identifiers(detector: ClipDetector, kind: Identifier, index: int) -> 
     unmatched = unmatched_owners(owners, found)
     seen_heads = [one for one in in_crops if one.name == HEAD.phrase and not any(map(one.holds, found))]
     heads = [head for owner in unmatched if kind.is_on_people and (head := _head_of(owner, seen_heads, owners))]
+    heads = [head for head in heads if not any(head.holds(one) or one.holds(head) for one in found)]
+    small = [head for owner in owners if kind.is_on_people and _is_small(owner, detector) and (head := estimate_head(owner))]
     return IdentifierDetections(
         detected=sorted(found, key=lambda one: -one.score),
         unmatched=[owner for owner in unmatched if owner.length >= _MIN_OWNER_PIXELS],
-        estimated=[head for head in heads if not any(head.holds(one) or one.holds(head) for one in found)],
+        estimated=heads + [head for head in small if head not in heads],
     )
 
 
@@ -91,6 +103,30 @@ def _detect_owners(detector: ClipDetector, kind: Identifier, index: int) -> list
         if not is_body_part and not any(map(one.is_same, owners)):
             owners.append(one)
     return owners
+
+
+def _with_second_look(people: Sequence[FrameDetection], detector: ClipDetector, index: int) -> list[FrameDetection]:
+    """Correct and complete the people of a frame by those that enlarged crops show."""
+    faint = detector.detect("person", index, _CANDIDATE_SCORE, keep_groups=True)
+    chosen: list[FrameDetection] = []
+    for one in (*sorted(people, key=lambda one: -one.length), *faint):
+        if _is_small(one, detector) and not any(other.holds(one) for other in chosen):
+            chosen.append(one)
+    crops = [_zoom_crop(one, detector.size, _CANDIDATE_MARGIN) for one in chosen[:_MAX_CANDIDATES]]
+    enlarged: list[FrameDetection] = []
+    for one in sorted(detector.detect_in_crops(["person"], index, crops, _ENLARGED_SCORE), key=lambda one: -one.area):
+        if not any(one.is_same(other) or (one.lies_within(other) and one.score < other.score) for other in enlarged):
+            enlarged.append(one)
+
+    def is_corrected(one: FrameDetection) -> bool:
+        return any(other.holds(one) and one.holds(other) and other.box[1] <= one.box[1] for other in enlarged)
+
+    kept = [one for one in people if not is_corrected(one)]
+    return kept + [one for one in enlarged if not any(map(one.is_same, kept))]
+
+
+def _is_small(person: FrameDetection, detector: ClipDetector) -> bool:
+    return person.length < _SMALL_PERSON_HEIGHTS * detector.size[0]
 
 
 def _head_of(person: FrameDetection, heads: Sequence[FrameDetection], people: Sequence[FrameDetection]) -> FrameDetection | None:
@@ -127,9 +163,9 @@ def _is_plausible(one: FrameDetection, kind: Identifier, owners: Sequence[FrameD
     return kind.is_on_people or not detector.is_large(one)
 
 
-def _zoom_crop(area: FrameDetection, size: Sequence[int]) -> Box:
-    """Return a square around a vehicle or an upper body, as far as it fits into a frame of (height, width)."""
+def _zoom_crop(area: FrameDetection, size: Sequence[int], margin: float) -> Box:
+    """Return a square around a box, with a margin in shares of its length, as far as it fits into a frame of (height, width)."""
     center = area.corners.mean(axis=0)
-    sides = np.minimum(round((1 + 2 * _ZOOM_MARGIN) * area.length), size)
+    sides = np.minimum(round((1 + 2 * margin) * area.length), size)
     top, left = np.clip(center - sides / 2, 0, size - sides).astype(int)
     return np.s_[top : top + sides[0], left : left + sides[1]]

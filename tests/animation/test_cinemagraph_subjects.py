@@ -336,10 +336,16 @@ def test_a_disputed_part_of_an_outline_holds_on_to_the_background_and_a_mostly_d
     bump = box((46, 60), (130, 140))
     layers = layers_with(bump)
     gaps = layers.cards[0].disparity - layers.background
-    assert under(box((46, 50), (130, 140)), gaps).max() < 0.1 < 0.2 < under(box((60, 64), (100, 102)), gaps).min()
-    layers = layers_with(box((40, 60), (132, 140)) | box((40, 60), (100, 108)))
-    assert not layers.cards
-    assert np.ptp(under(THING, layers.background)) < 0.2 < under(THING, layers.background).min() - layers.background[:3].max()
+    # The smooth background rises to the disputed part, and is still halfway up 30 pixels from it: 0.2 of the card's 0.45.
+    assert under(box((46, 50), (130, 140)), gaps).max() < 0.05 < 0.2 < under(box((60, 64), (100, 102)), gaps).min()
+    # An uncut thing keeps the relief of its whole outline, which tilts more with more sky in it. It lifts the sky just above it.
+    for sky, max_tilt in ((box((40, 60), (132, 140)) | box((40, 60), (100, 108)), 0.15), (box((40, 60), (100, 140)), 0.25)):
+        layers = layers_with(sky)
+        thing, beside = under(THING, layers.background), layers.background[:5, np.r_[:8, -8:0]]
+        assert not layers.cards
+        assert np.ptp(thing) < max_tilt
+        assert thing.min() - layers.background[:3].max() > 0.2
+        assert thing.min() - beside.max() > 0.25
 
 
 def test_a_rail_behind_an_uncut_subject_does_not_bend(monkeypatch):

@@ -15,6 +15,7 @@ COMMANDS = {
     "data drive -o a.mkv --seconds 0.1 --size 128x64": "a.mkv a.instances.mkv a.mkv.table.json a.mkv.scene.json",
     "condition clip -o edges.mkv --to edges": "edges.mkv edges.mkv.json",
     "animate clip/0.png -o loop.mkv --mask mask.png --direction 1,0 --num-frames 4 --save-mask saved.png": "loop.mkv saved.png",
+    "flow clip -o flow.mp4 --occlusion hidden.mkv --engine dis": "flow.mp4 hidden.mkv",
 }
 
 

@@ -141,7 +141,7 @@ class Estimate(EngineTask):
                 claim=claim,
             )
 
-        with ExitStack() as stack:
+        with durable.together(), ExitStack() as stack:
             sink = None if self.occlusion is None else stack.enter_context(open_images(self.occlusion))
             fields = estimated(pairs, compute, sink, shares)
             if self.out is None:

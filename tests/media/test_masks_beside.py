@@ -59,6 +59,16 @@ def test_a_folder_of_both_is_a_clip_of_its_photos_or_of_its_masks(tmp_path: Path
         assert open_source(where, kind="labels").frame_names == ("0_mask", "1_mask", "2_mask")
 
 
+@pytest.mark.parametrize("word", ["gt", "l", "annotation"])
+def test_a_photo_is_no_mask_for_a_word_in_its_name(tmp_path: Path, word: str) -> None:
+    fill(tmp_path, "{}.png", f"{{}}_{word}.png")
+    files = sorted(tmp_path.iterdir())
+    assert len(of_kind(files, "pictures")) == 3
+    for index in range(3):
+        (tmp_path / f"{index}_{word}.png").write_bytes((tmp_path / f"{index}.png").read_bytes())
+    assert of_kind(files, "pictures") == files
+
+
 def test_shards_are_not_packed_without_the_masks(tmp_path: Path) -> None:
     fill(tmp_path / "data", "{}.png", "{}_mask.png")
     with pytest.raises(InputError, match="holds photos and their masks, but shards need separate folders"):

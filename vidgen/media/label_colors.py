@@ -18,7 +18,7 @@ from vidgen.errors import InputError, LossyLabelsError
 from vidgen.media import labels
 from vidgen.media.color import BT601, BT709, VIDEO_BLACK, VIDEO_GRAY, VIDEO_RANGES, ycbcr_matrix
 from vidgen.media.frames import Frame
-from vidgen.media.imaging.bars import within_bars
+from vidgen.media.imaging.label_maps import FLAT_LEVELS, is_shaded
 from vidgen.media.label_images import SAME_COLOR_DISTANCE, channels, codes_of, colors_of, in_words, is_dithered
 from vidgen.media.label_names import family
 from vidgen.media.labels import LabelTable
@@ -27,16 +27,12 @@ EXPORT_IDS_AGAIN = "export the ids again at their own size, as PNG files or as F
 
 _TOLERANCE = 10
 """RGB distance up to which a pixel has the color of a class; the closest colors of Cityscapes are 20 apart."""
-_FLAT_LEVELS = 6
-"""Greatest difference in a square of 3x3 pixels inside a region."""
 _LEAST_SOLID, _LEAST_UNKNOWN = 0.0002, 0.005
 """Shares of a frame: that a solid color covers; and from which an unknown one is a class, and no artifact of compression."""
 _LEAST_INTACT = 0.6
 """Share of the pixels that label maps have in their solid colors; footage has fewer."""
 _NUM_MAIN_COLORS, _LEAST_MAIN = 12, 0.8
 """Without a table to go by, frames are label maps if so many colors cover this share of them."""
-_SHADING_SIDE_PX = 128
-"""At this size, the noise of compression is gone, and gentle shading changes from pixel to pixel."""
 _MAX_SOLID_COLORS, _MAX_SHADES = 48, 4096
 _LEAST_MATCHES = 3
 """Solid colors that must fit to prove a table that was not expected, or a mistake. Fewer fit by chance."""
@@ -274,7 +270,7 @@ class _SolidColors:
             pixels = _undithered(colors_of(frame)) if is_dithered else colors_of(frame)
             step = max(1, round((len(frames) * pixels[..., 0].size / _SAMPLED_PIXELS) ** 0.5))
             samples.append(pixels[::step, ::step].reshape(-1, 3))
-            insides.append(_is_inside(pixels, _FLAT_LEVELS * (2 if is_dithered else 1), step).ravel())
+            insides.append(_is_inside(pixels, FLAT_LEVELS * (2 if is_dithered else 1), step).ravel())
         sample = np.concatenate(samples)
         colors, counts = _clusters(sample[np.concatenate(insides)], _LEAST_SOLID * len(sample))
         return _SolidColors(colors, counts / len(sample), sample, len(np.unique(codes_of(sample))) <= _FEW_COLORS, frames)
@@ -354,7 +350,7 @@ def _undithered(pixels: np.ndarray) -> np.ndarray:
 
 def _refusal(frame: Frame, solid: _SolidColors, tables: str) -> InputError:
     """Why frames fit none of some tables."""
-    main_share = solid.share_near(solid.colors[:_NUM_MAIN_COLORS], _TOLERANCE if solid.may_be_ids else _FLAT_LEVELS)
+    main_share = solid.share_near(solid.colors[:_NUM_MAIN_COLORS], _TOLERANCE if solid.may_be_ids else FLAT_LEVELS)
     if main_share >= _LEAST_MAIN and (solid.are_meant or not is_shaded(colors_of(frame))):
         if solid.may_be_ids:
             return LossyLabelsError(f"{frame.name}: holds ids that compression has changed", hint=EXPORT_IDS_AGAIN)
@@ -373,16 +369,6 @@ def _refusal(frame: Frame, solid: _SolidColors, tables: str) -> InputError:
     return FootageError(
         f"{frame.name}: looks like a photo or ordinary footage; a label map has one id or flat color for each class"
     )
-
-
-def is_shaded(pixels: np.ndarray) -> bool:
-    """Tell whether more of a picture [H,W,3] changes gently than not at all. Even fog and night do, with their few colors."""
-    picture = pixels[within_bars(pixels.max(axis=2))]
-    scale = min(1, _SHADING_SIDE_PX / max(picture.shape))
-    size = [max(1, round(scale * side)) for side in picture.shape[1::-1]]
-    gray = cv2.resize(cv2.cvtColor(picture, cv2.COLOR_RGB2GRAY), size, interpolation=cv2.INTER_AREA)
-    steps = cv2.morphologyEx(gray, cv2.MORPH_GRADIENT, _SEED)
-    return bool(np.count_nonzero((steps > 0) & (steps <= _FLAT_LEVELS)) > np.count_nonzero(steps == 0))
 
 
 def _is_overlay(pixels: np.ndarray) -> bool:

@@ -18,6 +18,7 @@ import numpy as np
 from vidgen.errors import InputError
 from vidgen.media.frames import Frame
 from vidgen.media.images import GRAY_LEVELS
+from vidgen.media.imaging.label_maps import MIN_FLAT_SHARE
 from vidgen.media.panoptic import split_panoptic
 
 MAX_CLASSES = 256
@@ -27,8 +28,6 @@ SAME_COLOR_DISTANCE = 48
 _MAX_SHADES = 1 << 16
 _HIGHEST_COUNTED = 128
 """Highest id that numbers a class; if blends have higher ones, values are gray levels."""
-_LEAST_FLAT = 0.75
-"""Share of the pixels of a label map that equal their neighbor."""
 _LEAST_OUTLINE_PIXELS, _MOST_RAMPS = 200, 0.09
 """Share of the outline that lies between its neighbors' ids: below 0.05 in real maps, above 0.11 after bilinear resizing."""
 _LEAST_REGIONS, _MOST_VALUES, _SAMPLED_ROWS = 3, 64, 128
@@ -98,21 +97,21 @@ def has_regions(pixels: np.ndarray) -> bool:
     _, counts = np.unique(inside, return_counts=True)
     num_regions = np.count_nonzero(counts >= _LEAST_SHARE * codes.size)
     has_few_values = bool(num_regions >= _LEAST_REGIONS) and len(np.unique(codes)) <= _MOST_VALUES
-    return has_few_values and inside.size > _LEAST_FLAT * codes.size
+    return has_few_values and inside.size > MIN_FLAT_SHARE * codes.size
 
 
 def is_dithered(pixels: np.ndarray) -> bool:
     """Whether an image [H,W,3] has no more colors than a palette, but no flat regions."""
     codes = codes_of(pixels[::4])
     num_changes = np.count_nonzero(codes[:, 1:] != codes[:, :-1])
-    return bool(num_changes > (1 - _LEAST_FLAT) * codes.size and len(np.unique(codes)) <= MAX_CLASSES)
+    return bool(num_changes > (1 - MIN_FLAT_SHARE) * codes.size and len(np.unique(codes)) <= MAX_CLASSES)
 
 
 def are_ids_blended(ids: np.ndarray) -> bool:
     """Whether the outlines of a map [H,W] are ramps from one id to the other, instead of steps."""
     left, middle, right = (ids[:, start : ids.shape[1] - 2 + start].astype(np.int32) for start in range(3))
     num_outline, num_ramp = np.count_nonzero(left != right), np.count_nonzero((middle - left) * (right - middle) > 0)
-    return bool(_LEAST_OUTLINE_PIXELS <= num_outline <= (1 - _LEAST_FLAT) * middle.size and num_ramp > _MOST_RAMPS * num_outline)
+    return bool(_LEAST_OUTLINE_PIXELS <= num_outline <= (1 - MIN_FLAT_SHARE) * middle.size and num_ramp > _MOST_RAMPS * num_outline)
 
 
 @dataclass(frozen=True)

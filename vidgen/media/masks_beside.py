@@ -9,10 +9,9 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Literal
 
-import numpy as np
-
 from vidgen.errors import InputError
 from vidgen.media import images, paths
+from vidgen.media.imaging.label_maps import is_label_map
 
 log = logging.getLogger(__name__)
 
@@ -22,9 +21,9 @@ _MASK_WORDS = (
 )
 _PHOTO_WORDS = "images?|img|photos?|pictures?|pic|rgb|sat|original|input|color"
 _FOR_PHOTOS = (".jpg", ".jpeg", ".jfif", ".jpe", ".webp")
-_MOST_CLASSES = 64
+_KNOWN_ENDING = re.compile(r"_(mask|seg|labels|L)$")
+"""Any other word is only a hint, which the pixels must confirm."""
 _MANY = 0.5
-_SAMPLED = 1 << 16
 
 
 def _word(words: str) -> re.Pattern[str]:
@@ -58,10 +57,11 @@ def find_masks(files: Sequence[Path]) -> frozenset[Path]:
         photos = {path.stem for path in files if path not in marked}
         photos |= {_without(_PHOTO, stem) for stem in photos}
         if sum(bool(name) and name in photos for name in marked.values()) > _MANY * len(marked):
-            return frozenset(marked)
+            is_known = all(_KNOWN_ENDING.search(path.stem) for path in marked)
+            return frozenset(marked) if is_known or _is_mask(next(iter(marked))) else frozenset()
     photos = {path.stem for path in files if path.suffix.lower() in _FOR_PHOTOS}
     twins = [path for path in files if path.stem in photos and path.suffix.lower() not in _FOR_PHOTOS]
-    return frozenset(twins) if len(twins) > _MANY * len({path.stem for path in files}) and _is_flat(twins[0]) else frozenset()
+    return frozenset(twins) if len(twins) > _MANY * len({path.stem for path in files}) and _is_mask(twins[0]) else frozenset()
 
 
 def plain_name(name: str) -> str:
@@ -83,15 +83,12 @@ def _without(word: re.Pattern[str], name: str) -> str:
     return before + after if before else after.lstrip(" ._-")
 
 
-def _is_flat(path: Path) -> bool:
-    """Whether an image has few values, like a label map."""
+def _is_mask(path: Path) -> bool:
+    read = images.read_image if path.suffix.lower() in _FOR_PHOTOS else images.read_labels
     try:
-        pixels = images.read_labels(path)
+        return is_label_map(read(path), any_count=True)
     except InputError:
         return False
-    step = max(1, int((pixels.shape[0] * pixels.shape[1] / _SAMPLED) ** 0.5))
-    sample = pixels[::step, ::step]
-    return len(np.unique(sample.reshape(-1, pixels.shape[2] if pixels.ndim == 3 else 1), axis=0)) <= _MOST_CLASSES
 
 
 @lru_cache(maxsize=64)

@@ -100,7 +100,6 @@ def test_a_union_may_be_of_no_mask_and_the_frame_bounds_the_depth_of_one():
 def test_rows_of_one_color_are_flat_sideways_only():
     rows = np.repeat(np.arange(5)[:, None], 6, axis=1)
     assert flat_share(rows) == 1
-    assert flat_share(rows, with_above=True) == 0
     assert flat_share(np.dstack([rows, rows, rows + (np.arange(6) >= 3)])) == 4 / 5
 
 

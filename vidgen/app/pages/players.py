@@ -16,7 +16,7 @@ import numpy as np
 
 from vidgen.app.pages.templates import data_uri, megabytes
 from vidgen.media.frames import Frame, open_sink
-from vidgen.media.imaging.areas import flat_share
+from vidgen.media.imaging.label_maps import is_label_map
 from vidgen.media.labels import distinct_colors
 from vidgen.media.video import Quality
 from vidgen.system import progress
@@ -24,7 +24,6 @@ from vidgen.system import progress
 PROBED_FRAMES = 32
 MIN_HEIGHT = 96
 MAX_CLASSES = 64
-MIN_LABEL_AREA = 0.8
 _LABEL_COLORS = np.array(distinct_colors(256), np.uint8)
 _STEPS: tuple[tuple[float, Quality], ...] = ((1, "good"), (1, "draft"), (0.75, "draft"), (0.5, "draft"), (0.35, "draft"))
 
@@ -145,7 +144,7 @@ def encode(
                 for name, sink in sinks.items():
                     pixels = frames[name].pixels
                     if len(times) == 1:
-                        are_labels[name] = _is_label_map(pixels)
+                        are_labels[name] = _holds_low_ids(pixels)
                     if are_labels[name]:
                         pixels = _LABEL_COLORS[pixels[:, :, 0]]
                     sink.write(fit(pixels, size), frames[lead].pts - times[0], frames[lead].duration)
@@ -154,12 +153,12 @@ def encode(
     return videos, seconds
 
 
-def _is_label_map(pixels: np.ndarray) -> bool:
+def _holds_low_ids(pixels: np.ndarray) -> bool:
     """Whether an image is a map of class numbers, which would look black: gray, with few low values in large areas."""
     gray = pixels[:, :, 0]
     if gray.max() >= MAX_CLASSES or not (pixels == gray[:, :, None]).all():
         return False
-    return 2 <= len(np.unique(gray)) <= MAX_CLASSES and flat_share(gray) > MIN_LABEL_AREA
+    return bool(np.ptp(gray)) and is_label_map(gray, any_count=True)
 
 
 def fit(pixels: np.ndarray, size: tuple[int, int]) -> np.ndarray:

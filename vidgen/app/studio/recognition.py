@@ -10,8 +10,8 @@ import numpy as np
 from vidgen.errors import InputError, LossyLabelsError
 from vidgen.media import labels
 from vidgen.media.frames import Frame, FrameSource, MappedSource, open_source
-from vidgen.media.imaging.areas import flat_share
 from vidgen.media.imaging.conditions import resize_image
+from vidgen.media.imaging.label_maps import is_label_map
 from vidgen.media.label_colors import FootageError, UnknownColorError
 from vidgen.media.label_evidence import Reading, Regions
 from vidgen.media.label_recognition import LabelReader, sample_frames, table_beside
@@ -20,10 +20,6 @@ from vidgen.media.label_restoration import open_label_maps
 STREET_TABLE = labels.named("cityscapes_lanes")
 """The classes in which the page shows the label maps of a street, whichever table they use."""
 
-_NUM_IDS = range(4, 65)
-"""Values in a map of ids that no table explains; a mask or a logo has fewer."""
-_MIN_FLAT_SHARE = 0.7
-"""Of the pixels of a map of ids, which equal their neighbors to the left and above."""
 _SAMPLED_ROWS = 128
 
 
@@ -43,9 +39,9 @@ def recognize_maps(path: Path) -> MapRecognition:
         is_damaged = isinstance(error, LossyLabelsError) and isinstance(error.__cause__, LossyLabelsError)
         return MapRecognition(False, _if_maps(error) if is_damaged else None)
     has_table = table_beside(source) is not None
-    if not has_table and all(frame.pixels.ndim == 2 and not _is_flat(frame.pixels) for frame in frames):
+    if not has_table and all(frame.pixels.ndim == 2 and not is_label_map(frame.pixels, any_count=True) for frame in frames):
         return MapRecognition(False)  # the levels of gray footage are ids of some large table
-    are_maps = has_table or all(map(_holds_ids, frames))
+    are_maps = has_table or all(frame.pixels.ndim == 2 and is_label_map(frame.pixels) for frame in frames)
     reader = LabelReader(STREET_TABLE)
     try:
         reader.inspect(source)
@@ -64,14 +60,6 @@ def recognize_maps(path: Path) -> MapRecognition:
 
 def _if_maps(error: InputError) -> str:
     return f"This was opened as footage. If it was meant as label maps: {error}"
-
-
-def _is_flat(gray: np.ndarray) -> bool:
-    return flat_share(gray, with_above=True) > _MIN_FLAT_SHARE
-
-
-def _holds_ids(frame: Frame) -> bool:
-    return frame.pixels.ndim == 2 and len(np.unique(frame.pixels)) in _NUM_IDS and _is_flat(frame.pixels)
 
 
 def shows_drive(frame: np.ndarray) -> bool:

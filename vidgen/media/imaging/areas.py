@@ -19,13 +19,10 @@ def values_of(labels: np.ndarray) -> np.ndarray:
     return np.unique(np.concatenate([flat[:1], flat[1:][flat[1:] != flat[:-1]]]))
 
 
-def flat_share(pixels: np.ndarray, *, with_above: bool = False) -> float:
-    """The share of pixels [H,W] or [H,W,C] that equal their left neighbor, and perhaps the one above: near 1 in a label map."""
+def flat_share(pixels: np.ndarray) -> float:
+    """The share of pixels [H,W] or [H,W,C] that equal their left neighbor: near 1 in a label map."""
     pixels = np.atleast_3d(pixels)
-    is_equal = pixels[:, 1:] == pixels[:, :-1]
-    if with_above:
-        is_equal = is_equal[1:] & (pixels[1:, 1:] == pixels[:-1, 1:])
-    return float(is_equal.all(axis=2).mean())
+    return float((pixels[:, 1:] == pixels[:, :-1]).all(axis=2).mean())
 
 
 def box_of(mask: np.ndarray) -> tuple[slice, slice] | None:

@@ -10,12 +10,8 @@ import numpy as np
 
 from vidgen.errors import InputError
 from vidgen.media import depth, images
-from vidgen.media.imaging.areas import flat_share
-from vidgen.media.imaging.bars import within_bars
-from vidgen.media.label_colors import is_shaded
+from vidgen.media.imaging.label_maps import is_label_map
 
-_MIN_FLAT_SHARE = 0.8
-"""In a mask, at least this share of the pixels equals its neighbor."""
 _DETAIL_SIDE_PX, _DETAIL_LEVELS = 256, 4
 _MIN_DETAILED_SHARE = 0.1
 """At that size, the Laplacian exceeds so many levels in less of a depth map, and in more of any photo without dense fog."""
@@ -56,7 +52,7 @@ def look_of(file: Path) -> Look:
 
 def look_of_pixels(pixels: np.ndarray, *, holds_numbers: bool = False) -> Look:
     """Judge uint8 [H,W,3]. `holds_numbers` says that its file has one channel of other than 8 bits."""
-    if not is_shaded(pixels) and flat_share(pixels[within_bars(pixels.max(axis=2))]) > _MIN_FLAT_SHARE:
+    if is_label_map(pixels, any_count=True):
         return Look.FLAT
     if np.any(pixels != pixels[..., :1]):
         return Look.CODED if _is_color_map(pixels) or _holds_directions(pixels) else Look.COLOR

@@ -18,7 +18,6 @@ from vidgen.errors import OutputError
 from vidgen.inference.backends.choice import has_accelerator
 from vidgen.media.frames import open_sink
 from vidgen.system import durable, platforms
-from vidgen.system.durable import locks
 
 
 @pytest.mark.parametrize(
@@ -79,24 +78,6 @@ def test_a_file_that_another_program_has_open_is_replaced_a_moment_later_or_name
         durable.write_text(path, "new")
     assert path.read_text() == ("old" if caught else "new")
     assert not caught or caught.value.hint.startswith("close any program")
-
-
-@pytest.mark.parametrize("is_interrupted", [False, True])
-def test_a_lock_file_is_removed_although_open_files_cannot_be(is_interrupted, tmp_path, monkeypatch):
-    is_open, opened, close, unlink = set(), locks.open_to_write, os.close, Path.unlink
-
-    def interrupted(*_):
-        raise KeyboardInterrupt
-
-    monkeypatch.setattr(platforms, "LOCKS_OPEN_FILES", True)
-    monkeypatch.setattr(locks, "open_to_write", lambda *how: is_open.add(descriptor := opened(*how)) or descriptor)
-    monkeypatch.setattr(os, "close", lambda descriptor: is_open.discard(descriptor) or close(descriptor))
-    monkeypatch.setattr(Path, "unlink", lambda path, **how: is_open or unlink(path, **how))
-    if is_interrupted:
-        monkeypatch.setattr(os, "ftruncate", interrupted)
-    with pytest.raises(KeyboardInterrupt) if is_interrupted else nullcontext(), durable.lock(tmp_path / "out.lock"):
-        assert list(tmp_path.iterdir())
-    assert not list(tmp_path.iterdir())
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="lists the open files")

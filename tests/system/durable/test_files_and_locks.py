@@ -340,7 +340,7 @@ def test_a_lock_never_empties_a_file_through_a_link(tmp_path: Path) -> None:
     assert precious.read_text() == "years of work"
 
 
-@pytest.mark.parametrize("call", ["fstat", "lseek", "ftruncate", "write"])
+@pytest.mark.parametrize("call", ["fstat", "ftruncate", "write"])
 def test_a_signal_while_a_lock_is_taken_leaves_no_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, call: str) -> None:
     path = tmp_path / "deep" / "out.mp4"
 
@@ -361,10 +361,20 @@ def test_a_signal_while_another_holds_the_lock_leaves_its_file(tmp_path: Path, m
         raise KeyboardInterrupt
 
     with durable.lock(tmp_path / "out.lock"):
-        monkeypatch.setattr(locks, "_owner", interrupted)
+        monkeypatch.setattr(locks, "holder", interrupted)
         with pytest.raises(KeyboardInterrupt), durable.lock(tmp_path / "out.lock"):
             pass
         assert (tmp_path / "out.lock").exists()
+
+
+def test_a_file_system_without_locks_is_written_to(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def refuse(*_: Any) -> None:
+        raise OSError(errno.ENOLCK, os.strerror(errno.ENOLCK))
+
+    monkeypatch.setattr("fcntl.flock", refuse)
+    with durable.claim([tmp_path / "a.txt"]):
+        durable.write_text(tmp_path / "a.txt", "written")
+    assert os.listdir(tmp_path) == ["a.txt"]
 
 
 def test_a_lock_of_a_run_stays_and_names_its_owner(tmp_path: Path) -> None:
@@ -421,6 +431,7 @@ def test_reading_and_writing_need_no_module_that_only_some_systems_have(tmp_path
     code = """
 import sys
 from pathlib import Path
+import filelock  # has its own code for each system
 for name in ("fcntl", "resource", "pwd", "grp", "termios"):
     sys.modules[name] = None
 from flow import engines, files, synthetic, train

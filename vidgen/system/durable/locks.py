@@ -2,24 +2,25 @@
 
 from __future__ import annotations
 
+import errno
 import os
-import stat
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from functools import partial
 from pathlib import Path
 
 from vidgen.errors import BusyError, OutputError, printable
-from vidgen.system import platforms
-from vidgen.system.durable.opening import NO_FOLLOW, describe_write_failure, open_to_write
+from vidgen.system.durable.opening import NO_FOLLOW, check_regular, describe_open_failure
 
 _PROBE_BYTES = 4096
+"""The owner fills a whole block, so that a full disk is noticed before the work, not after it."""
+_NO_LOCKS = (errno.ENOSYS, errno.ENOLCK, errno.EOPNOTSUPP)
+"""Some network file systems have none. There, unique temporary names are the only protection."""
 
 
 @contextmanager
 def lock(path: Path, *, keep: bool = False) -> Iterator[None]:
-    """Hold a lock file, which names its owner, in an existing folder; the lock ends with the process, however the process ends.
-
-    The file is never opened through a symbolic link, and nothing is written to it before it is locked.
+    """Hold a lock file, which names its owner. It is never opened through a link.
 
     Args:
         keep: do not remove the file afterwards.
@@ -28,105 +29,50 @@ def lock(path: Path, *, keep: bool = False) -> Iterator[None]:
         BusyError: another process, or another holder in this one, has it.
         OutputError: it cannot be written, or is not a regular file.
     """
+    import filelock  # slow to import, and few commands write
+
+    def sign(descriptor: int) -> None:
+        check_regular(descriptor, path)
+        os.ftruncate(descriptor, 0)
+        os.write(descriptor, f"process {os.getpid()}".encode().ljust(_PROBE_BYTES))
+
+    held = filelock.FileLock(path, blocking=False, thread_local=False, preserve_lock_file=keep, on_acquired=sign)
+    is_own = False
     try:
-        descriptor = _locked(path)
-    except BaseException as stop:
-        if not keep and not isinstance(stop, Exception):  # a signal, which may arrive as soon as the file exists
-            _remove_unheld(path)
-        raise
-    try:
+        try:
+            held.acquire()
+        except filelock.Timeout:
+            raise BusyError(f"{printable(path)}: another process is writing here ({holder(path) or 'unknown process'})") from None
+        except OSError as error:
+            if error.errno not in _NO_LOCKS:
+                raise describe_open_failure(error, path) from error
+        is_own = True
         yield
     finally:
-        _release(descriptor, None if keep else path)
-
-
-def _locked(path: Path) -> int:
-    """A descriptor of the file at `path`, locked, with the process as its content."""
-    while True:
-        descriptor = open_to_write(path, os.O_RDWR | os.O_CREAT)
-        try:
-            status = os.fstat(descriptor)
-            if not _try_lock(descriptor):
-                raise BusyError(f"{printable(path)}: another process is writing here ({_owner(descriptor)})")
-            if _is_at(path, status):
-                # A whole block, so that a full disk is noticed before the work, not after it.
-                os.lseek(descriptor, 0, os.SEEK_SET)
-                os.ftruncate(descriptor, 0)
-                os.write(descriptor, f"process {os.getpid()}".encode().ljust(_PROBE_BYTES))
-                return descriptor
-        except OSError as error:
-            _release(descriptor)
-            raise describe_write_failure(error, path) from error
-        except BaseException:
-            os.close(descriptor)
-            raise
-        _release(descriptor)  # its owner removed it after this process opened it, before it was locked
+        if is_own and not keep:
+            with suppress(OSError):  # Windows cannot remove an open file; `release` does it there
+                path.unlink()
+        held.release()
+        if not is_own and not keep:
+            _remove_unheld(path)
 
 
 def _remove_unheld(path: Path) -> None:
-    """Remove a lock file that nobody holds."""
-    try:
-        descriptor = open_to_write(path, os.O_RDWR)
-    except OutputError:
-        return
-    is_own = False
-    try:
-        is_own = _try_lock(descriptor) and _is_at(path, os.fstat(descriptor))
-    finally:
-        _release(descriptor, path if is_own else None)
+    """Remove the file of a lock that was not taken, as after a signal or on a full disk, unless another holds it."""
+    import filelock
+
+    with suppress(OSError, OutputError), filelock.FileLock(path, blocking=False, on_acquired=partial(check_regular, path=path)):
+        path.unlink()
 
 
 def holder(path: Path) -> str | None:
-    """The owner of a lock file that is held at the moment, or None; changes nothing, and follows no link."""
-    try:
-        descriptor = os.open(path, os.O_RDWR | getattr(os, "O_NONBLOCK", 0) | NO_FOLLOW)
-    except OSError:
-        return None
-    try:
-        if not stat.S_ISREG(os.fstat(descriptor).st_mode):
-            return None
-        return None if _try_lock(descriptor) else _owner(descriptor)
-    finally:
-        _release(descriptor)
-
-
-def _try_lock(descriptor: int) -> bool:
-    import filelock  # slow to import, and few commands write
-
-    try:
-        return filelock.lock_descriptor(descriptor, blocking=False)
-    except OSError:
-        return True  # some network file systems have no locks; there, unique temporary names are the only protection
-
-
-def _release(descriptor: int, removed: Path | None = None) -> None:
-    """Unlock and close a file. It is `removed` before that, or afterwards on systems that cannot remove open files."""
-    if removed:
-        _remove_quietly(removed)
+    """The owner of a lock file that is held at the moment, or None. Unlike `lock`, this creates no file."""
     import filelock
 
-    with suppress(OSError):
-        filelock.unlock_descriptor(descriptor)  # explicitly, since a forked child may keep the same file open for longer
-    os.close(descriptor)
-    if removed and platforms.LOCKS_OPEN_FILES:
-        _remove_quietly(removed)
-
-
-def _owner(descriptor: int) -> str:
-    try:
-        os.lseek(descriptor, 0, os.SEEK_SET)
-        return printable(os.read(descriptor, 64).decode("ascii", "replace").strip()) or "unknown process"
-    except OSError:
-        return "unknown process"
-
-
-def _is_at(path: Path, status: os.stat_result) -> bool:
-    try:
-        return os.path.samestat(path.lstat(), status)
-    except OSError:
-        return False
-
-
-def _remove_quietly(path: Path) -> None:
-    with suppress(OSError):
-        path.unlink(missing_ok=True)
+    with suppress(OSError), open(os.open(path, os.O_RDWR | getattr(os, "O_NONBLOCK", 0) | NO_FOLLOW), "rb", buffering=0) as file:
+        if not filelock.lock_descriptor(file.fileno(), blocking=False):
+            with suppress(OSError):
+                return printable(file.read(64).decode("ascii", "replace").strip()) or "unknown process"
+            return "unknown process"
+        filelock.unlock_descriptor(file.fileno())
+    return None

@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 from dataclasses import replace
 from pathlib import Path
-from typing import Annotated, Any, ClassVar, Literal
+from typing import Annotated, Any, Literal
 
 from vidgen.app.commands.frame_sizes import FrameSize, rows_and_columns
 from vidgen.app.commands.functions import call
@@ -30,7 +30,6 @@ class Export(Conditioning):
     examples = (
         "vidgen export runs/street -o street.onnx --check-on labels.mkv\nvidgen export runs/street -o street.xml --format openvino"
     )
-    former: ClassVar = {"form": "format", "real": "check_on", "further": "input", "weights": "checkpoint"}
 
     model: Annotated[Path, Argument("MODEL")]
     out: Annotated[Path, Option(also="-o")]
@@ -128,5 +127,5 @@ class Export(Conditioning):
 
 
 def export(model: Path, out: Path, **options: Any) -> dict[str, Any]:
-    """See `Export`; `options` are its own, with current or 0.2 names."""
+    """See `Export`; `options` are its own."""
     return call(Export, model=model, out=out, **options)

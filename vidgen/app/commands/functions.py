@@ -8,8 +8,8 @@ from vidgen.system.tasks import Task
 
 
 def call(kind: type[Task], /, **options: Any) -> dict[str, Any]:
-    """Run a command with the given options, under their current names or those of vidgen 0.2."""
+    """Run a command with the given options."""
     from vidgen.app.jobs.driver import run
 
-    result: dict[str, Any] = run(kind.of(**options))
+    result: dict[str, Any] = run(kind(**options))
     return result

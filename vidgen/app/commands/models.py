@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar
+from typing import TYPE_CHECKING, Annotated, Any
 
 import pydantic
 
@@ -40,8 +40,6 @@ class ListModels(Task):
 
 class Weights(Task):
     """A command that writes a weights file."""
-
-    former: ClassVar = {"output": "out"}
 
     out: Annotated[Path, Option(also="-o")]
     """Weights file to write (.safetensors)."""
@@ -89,7 +87,6 @@ class ImportModel(Weights):
     """
 
     examples = "vidgen models import --from vid2vid latest_net_G0.pth latest_net_G1.pth -o city.safetensors"
-    former: ClassVar = {"output": "out", "system": "from", "labels": "label_table"}
 
     files: Annotated[tuple[str, ...], Argument("FILES"), pydantic.Field(min_length=1)]
     from_: Annotated[str, Option("SYSTEM")]
@@ -158,7 +155,7 @@ class Info(Task):
 
 def import_weights(files: Sequence[str], system: str, output: Path, **options: Any) -> dict[str, Any]:
     """See `ImportModel`."""
-    return call(ImportModel, files=files, system=system, output=output, **options)
+    return call(ImportModel, files=files, from_=system, out=output, **options)
 
 
 def slim(model: Path, output: Path, *, overwrite: bool = False, with_frames: bool = False) -> dict[str, Any]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal
+from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 from vidgen.app.commands.functions import call
 from vidgen.errors import ConfigError
@@ -24,7 +24,6 @@ class StylesOfClasses(Compute):
     """
 
     examples = "vidgen styles runs/city datasets/city -o runs/city/styles.safetensors"
-    former: ClassVar = {"output": "out"}
 
     model: Annotated[Path, Argument("MODEL")]
     data: Annotated[Path, Argument("DATA")]

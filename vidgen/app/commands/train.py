@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar
+from typing import Annotated, Any
 
 from pydantic import Field
 
@@ -14,11 +14,8 @@ from vidgen.system.config import find as find_configuration
 from vidgen.system.platforms import quoted
 from vidgen.system.tasks import Argument, Compute, Count, Duration, Option, Overwrite, Sets, Unused, WithFrames
 
-if TYPE_CHECKING:
-    from vidgen.training.train import train
-
-__all__ = ["Train", "train"]
-
+_PARAMETERS = {"set": "sets", "time_limit": "time_limit_seconds", "stop_after": "stop_after_seconds"}
+"""The options that `vidgen.train` calls otherwise."""
 _ALSO_FOR_STREETS = {"config", "out", "street", "with_frames", "overwrite", "device", "precision", "threads"}
 
 
@@ -33,7 +30,6 @@ class Train(Compute):
     examples = (
         "vidgen train drive.mp4\nvidgen train street.yaml -o runs/street --time-limit 2h\nvidgen train -o runs/street --resume"
     )
-    former: ClassVar = {"sets": "set", "time_limit_seconds": "time_limit", "stop_after_seconds": "stop_after"}
 
     config: Annotated[Path | None, Argument("[CLIP|FOLDER|CONFIG]")] = None
     out: Annotated[Path | None, Option(also="-o")] = None
@@ -138,8 +134,9 @@ class Train(Compute):
         """Train; see `vidgen.training.train`."""
         if self._only_keeps_look:
             return self._keep_look()
-        former = {new: old for old, new in self.former.items()}
-        options = {former.get(name, name): value for name, value in self if name not in ("street", "with_frames", "config", "out")}
+        options = {
+            _PARAMETERS.get(name, name): value for name, value in self if name not in ("street", "with_frames", "config", "out")
+        }
         if self.street and self.config is not None:
             from vidgen.app.commands.train_street import fine_tune
 
@@ -170,12 +167,3 @@ class Train(Compute):
             model = Path(result["model"])
             return f"{printable(model)}\nthe style of {result['stills']} stills\nuse it: vidgen translate {quoted(model)} LABELS"
         return answers.plan(result) if "stages" in result else answers.run(result)
-
-
-def __getattr__(name: str) -> Any:
-    """Import the function `train` on first use, since it needs torch."""
-    if name != "train":
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    from vidgen.training.train import train
-
-    return train

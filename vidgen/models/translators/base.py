@@ -190,10 +190,6 @@ class Translator(nn.Module, ABC, Generic[CarryT]):
 
     def next_output(self, phase: Phase, step: Step, batch: Batch, output: Output) -> Output:
         """The output for the next repetition of a phase; unchanged by default."""
-        return self.again(phase, step, batch, output)
-
-    def again(self, phase: Phase, step: Step, batch: Batch, output: Output) -> Output:
-        """Earlier name of `next_output`."""
         return output
 
     @abstractmethod

@@ -415,6 +415,10 @@ class ClipTask(Batch):
         """List the work of a task that lays out its batch by itself; None if each clip gets a result."""
         return None
 
+    def replaces_copies(self) -> bool:
+        """Whether an output that is a mere copy of the clip counts as missing, even with `skip_existing`."""
+        return False
+
     def reads_label_maps(self) -> bool:
         """Whether a folder of clips stands for the label maps that lie beside them."""
         return False

@@ -150,18 +150,17 @@ def test_a_slim_model_file_alone_is_enough(painter: Path, styles: Path, drawing:
     assert {name.split(".")[0] for name in slim.tensors} == {"generator"}
 
 
-def test_white_lines_on_black_are_mentioned_and_can_be_turned_over(
+def test_white_lines_on_black_are_refused_and_can_be_turned_over(
     painter: Path, styles: Path, drawing: Path, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     write_png(tmp_path / "negative.png", 255 - read_image(drawing))
     style = [str(styles / "red.png")]
     translate(painter, [str(drawing)], str(tmp_path / "one.png"), style=style)
     assert not caplog.records
-    with caplog.at_level(logging.WARNING, "vidgen"):
-        translate(painter, [str(tmp_path / "negative.png")], str(tmp_path / "wrong.png"), style=style)
-    assert "light lines on dark" in caplog.text
-    assert "--invert" in caplog.text
-    caplog.clear()
+    for image, invert, hint in ((tmp_path / "negative.png", False, "add `invert`"), (drawing, True, "leave out `invert`")):
+        with pytest.raises(InputError, match="light lines on dark") as caught:
+            translate(painter, [str(image)], str(tmp_path / "wrong.png"), style=style, invert=invert)
+        assert caught.value.hint == hint
     translate(painter, [str(tmp_path / "negative.png")], str(tmp_path / "two.png"), style=style, invert=True)
     assert not [record for record in caplog.records if record.levelno >= logging.WARNING]
     assert np.array_equal(read_image(tmp_path / "one.png"), read_image(tmp_path / "two.png"))

@@ -125,13 +125,23 @@ def test_only_photos_that_were_changed_are_counted_and_recorded(capsys):
     line = "set --photos --weather fog -o out --skip-existing"
     assert translate(line) == 3
     said = " ".join(capsys.readouterr().err.split())
-    assert "photos changed: 2; files copied: 6; annotation files rewritten: 1; files left out: 2" in said
+    assert "photos changed: 3; files copied: 5; annotation files rewritten: 1; files left out: 2" in said
     assert "train.txt: names a file that is missing from the result (images/train/c.jpg)" in said
-    assert "unchanged copies of these photos: images/val/a.jpg; delete them" in said
-    assert list(json.loads(Path("out.json").read_text())["weathers"]) == ["images/train/a.jpg", "images/train/b.v2.PNG"]
-    Path("out/images/val/a.jpg").unlink()
-    translate(line)
-    assert "images/val/a.jpg" in json.loads(Path("out.json").read_text())["weathers"]
+    assert list(json.loads(Path("out.json").read_text())["weathers"]) == [
+        "images/train/a.jpg",
+        "images/train/b.v2.PNG",
+        "images/val/a.jpg",
+    ]
+
+
+@pytest.mark.long
+def test_clear_copies_in_the_result_are_replaced():
+    clear = Path("set/images/val/a.jpg").read_bytes()
+    for option in ("", "--skip-existing"):  # the second time, the ledger calls the photo done
+        shutil.copytree("set/images", "out/images", dirs_exist_ok=True)
+        assert translate(f"set --photos --weather fog -o out {option}") == 0
+        assert Path("out/images/val/a.jpg").read_bytes() != clear
+    assert Path("set/images/val/a.jpg").read_bytes() == clear
 
 
 @pytest.mark.parametrize(

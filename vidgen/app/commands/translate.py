@@ -229,6 +229,12 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
 
         return translate_photos.items(self) if self.photos else None
 
+    def replaces_copies(self) -> bool:
+        """No clear photo stays in a data set that gets a weather."""
+        from vidgen.app.commands.translate_photos import stays_clear
+
+        return self.photos and not stays_clear(self)
+
     def reads_label_maps(self) -> bool:
         """Whether the model does."""
         from vidgen.app.commands.inputs import has_label_table
@@ -417,8 +423,8 @@ class Translator:
         from vidgen.inference.model import Options
 
         if opened.main.name != self._last_main:
+            _check_drawing(self.model, opened.main, is_inverted=task.invert)
             self._last_main = opened.main.name
-            _check_drawing(self.model, opened.main)
         is_image_model = not self.model.facts.fixed_size and not self.model.is_sequential
         if task.smoothing is None and is_image_model and opened.main.num_frames != 1 and not self._has_warned:
             self._has_warned = True
@@ -577,22 +583,24 @@ def _enough_frames(task: Translate) -> int | None:
     return total
 
 
-def _check_drawing(model: Model, main: FrameSource) -> None:
+def _check_drawing(model: Model, main: FrameSource, *, is_inverted: bool) -> None:
     """Check that the input of a line drawing model is a drawing.
 
     Raises:
-        InputError: an image is blank.
+        InputError: an image is blank, or the lines are light on dark.
     """
     if model.condition.lines is None or model.inputs[0].kind != "lines":
         return
     from vidgen.media.imaging import lines
+    from vidgen.media.label_recognition import sample_frames
 
-    kind = lines.kind_of_drawing(main.read(0, 1)[0].pixels)
-    if kind == "blank" and main.num_frames == 1:
+    kinds = {lines.kind_of_drawing(frame.pixels) for frame in sample_frames(main)}
+    if kinds == {"blank"} and main.num_frames == 1:
         raise InputError(f"{main.name}: expected a line drawing, but it is blank")
-    if kind == "inverted":
-        log.warning("%s: looks like light lines on dark; use --invert to invert it", main.name)
-    if kind == "photo":
+    if kinds - {"blank"} == {"inverted"}:
+        problem = f"{main.name}: shows light lines on dark{' once it is inverted' * is_inverted}; expected dark lines on light"
+        raise InputError(problem, hint="leave out `invert`" if is_inverted else "add `invert`")
+    if kinds - {"blank"} == {"photo"}:
         log.warning(
             "%s: looks like a photo, not like a line drawing; 'vidgen condition %s --to lines -o lines.png' draws its lines",
             main.name,

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import filecmp
 import logging
 import os
 import random
@@ -12,7 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol
 
 import vidgen
-from vidgen.app.jobs.clips import names_file
+from vidgen.app.jobs.clips import is_copy, names_file
 from vidgen.errors import ConfigError, InputError, printable
 from vidgen.media import images, paths
 from vidgen.media.frames import sidecar_place
@@ -129,7 +128,7 @@ def carry_annotations(task: PhotoTask) -> None:
         out = Path(task.output, folder).expanduser()
         carried = copying.carry_annotations(data_set, roles.maps, out, overwrite=task.overwrite, has_all_photos=not task.shard)
         written = [name for name in roles.photos if (out / name).is_file()]
-        num_unchanged = sum(_is_same(data_set.root / name, out / name) for name in written)
+        num_unchanged = sum(is_copy(data_set.root / name, out / name) for name in written)
         log.info(
             "%s: photos changed: %d; files copied: %d; annotation files rewritten: %d; files left out: %d",
             printable(out),
@@ -145,26 +144,17 @@ def carry_annotations(task: PhotoTask) -> None:
 def record_weathers(task: PhotoTask, of_photos: Iterable[PhotoTask]) -> None:
     """Write the weather of each photo beside the result, so that a detector can be scored by weather."""
     out, record = Path(task.output).expanduser(), sidecar_place(task.output)
-    weathers, still_clear = {}, []
+    weathers = {}
     for one in of_photos:
-        name, is_written = Path(one.output).relative_to(out).as_posix(), os.path.isfile(one.output)
-        if is_written and not _is_copied(one) and _is_same(Path(one.clip), Path(one.output)):
-            still_clear.append(name)
-        elif is_written or task.shard:
-            weathers[name] = one.weather[0]
-    if still_clear:
-        advice = "delete them there, and run the command again"
-        log.warning("%s: already had unchanged copies of these photos: %s; %s", printable(out), paths.few(still_clear), advice)
+        is_done = os.path.isfile(one.output) and (stays_clear(one) or not is_copy(one.clip, one.output))
+        if is_done or task.shard:
+            weathers[Path(one.output).relative_to(out).as_posix()] = one.weather[0]
     durable.check_places([record], overwrite=task.overwrite)
     details = {"vidgen": vidgen.__version__, "input": task.clip, "light": task.light, "seed": task.seed, "weathers": weathers}
     durable.write_json(record.path, details)
 
 
-def _is_same(one: Path, other: Path) -> bool:
-    return filecmp.cmp(one, other, shallow=False)
-
-
-def _is_copied(task: PhotoTask) -> bool:
+def stays_clear(task: PhotoTask) -> bool:
     """Tell whether the options of one photo leave it as it is."""
     (weather,) = task.weather
     is_clear = weather == NO_WEATHER or not Weather.parse(weather).strength
@@ -206,7 +196,7 @@ class PhotoTranslator:
     def __call__(self, task: PhotoTask, claim: durable.Claim) -> dict[str, Any]:
         """Write a photo in its weather."""
         file, (weather,) = Path(task.clip), task.weather
-        if _is_copied(task):
+        if stays_clear(task):
             durable.write_bytes(Path(task.output), file.read_bytes())
             return {"output": task.output, "photo": task.clip, "copied": True}
         pixels = self._labeled(file).relit(self._model, weather=weather, light=task.light, seed=task.seed)

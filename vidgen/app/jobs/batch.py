@@ -46,6 +46,7 @@ class Job:
         reads: the files that a clip is made from, which no output may replace.
         former: takes the starts in a ledger, and returns this job's earlier name for a clip there, if it has one.
         for_videos: options that its videos get because an earlier release began it; the ledger remembers them.
+        is_unworked: whether a clip's existing output is only a copy of its input, which is replaced.
     """
 
     command: str
@@ -57,6 +58,7 @@ class Job:
     reads: Callable[[Clip], Sequence[Path]]
     former: Callable[[Sequence[Mapping[str, Any]]], Callable[[Clip], str] | None] = lambda starts: None
     for_videos: Mapping[str, Any] = field(default_factory=dict)
+    is_unworked: Callable[[Clip], bool] = lambda clip: False
 
     @functools.cached_property
     def digest(self) -> str:
@@ -141,7 +143,7 @@ def run(
         todo, fresh = [], []
         for clip in undone:
             key = job.key(clip)
-            is_ours = key in begun.deaths or record.is_ours(key, names(clip))
+            is_ours = key in begun.deaths or record.is_ours(key, names(clip)) or job.is_unworked(clip)
             if skip_existing and not is_ours and clip.fault is None and job.places(clip)[0].exists():
                 report.skipped.append(clip.output)
                 continue
@@ -175,7 +177,7 @@ def _undone(job: Job, clips: Sequence[Clip], record: ledger.Record, names: Calla
     undone, num_changed = [], 0
     for clip in clips:
         entry = record.done(job.key(clip), names(clip))
-        if entry is None or not os.path.lexists(clip.output):
+        if entry is None or not os.path.lexists(clip.output) or job.is_unworked(clip):
             undone.append(clip)
         elif clip.fault is None and "inputs" in entry and is_changed(job.reads(clip), entry["inputs"]):
             undone.append(clip)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import difflib
+import filecmp
 import gc
 import hashlib
 import os
@@ -251,3 +252,11 @@ def in_shard(identity: str, shard: tuple[int, int]) -> bool:
     """Whether a clip belongs to part K of N; every clip belongs to exactly one part, the same on every machine."""
     part, parts = shard
     return parts == 1 or int.from_bytes(hashlib.sha256(os.fsencode(identity)).digest()[:8]) % parts == part - 1
+
+
+def is_copy(one: str | Path, other: str | Path) -> bool:
+    """Whether two paths are files with the same content."""
+    try:
+        return filecmp.cmp(one, other, shallow=False)
+    except OSError:
+        return False

@@ -20,6 +20,7 @@ from vidgen.app.jobs.clips import (
     Clip,
     Listed,
     common_folder,
+    is_copy,
     is_still_image,
     mark_further_output,
     marked,
@@ -74,6 +75,7 @@ def run_each(task: ClipTask) -> dict[str, Any]:
         shared.reads,
         functools.partial(earlier_ledgers.names_for, task),
         for_videos,
+        shared.is_unworked,
     )
 
     def all_inputs() -> Iterator[Path]:
@@ -129,6 +131,10 @@ class Each:
             own |= self._for_videos
         task = self._task.model_copy(update=own)
         return task.changed(**clip.values["options"]) if "options" in clip.values else task
+
+    def is_unworked(self, clip: Clip) -> bool:
+        """See `Job`."""
+        return clip.fault is None and is_copy(clip.values["input"], clip.output) and self.task_for(clip).replaces_copies()
 
     def reads(self, clip: Clip) -> list[Path]:
         """The files of a clip, and of its further inputs."""

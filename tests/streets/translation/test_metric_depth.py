@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 
 from tests.media.test_depth import GROUND, METERS, SKY, as_carla
-from tests.streets.translation.test_stream import translate
+from tests.streets.translation.test_steps import translate
 from vidgen.errors import ConfigError, InputError
 from vidgen.media import depth, images
 from vidgen.media.frames import Frame
@@ -121,9 +121,9 @@ def in_16_bits(far_m):
 
 
 @pytest.mark.parametrize("top", [0, 20], ids=["sky", "no sky"])
-def test_16_bits_up_to_1000_m_are_named_beside_a_metric_unit(top, caplog):
-    read(in_16_bits(1000)[top:], ROLES[top:])
-    assert " or 1000/65535; it is read as " in caplog.text
+def test_16_bits_up_to_1000_m_are_not_taken_for_a_metric_unit(top):
+    with pytest.raises(InputError, match=" or 1000/65535"):
+        read(in_16_bits(1000)[top:], ROLES[top:])
     assert np.allclose(read(in_16_bits(1000)[top:], ROLES[top:], "1000/65535")[20:], 0.7 * METERS[top + 20 :], rtol=0.005)
 
 
@@ -133,9 +133,31 @@ def test_16_bits_up_to_100_m_are_not_taken_for_a_metric_unit():
     assert np.allclose(read(in_16_bits(100), encoding="100/65535")[20:], 0.7 * METERS[20:], rtol=0.005)
 
 
-def test_virtual_kitti_needs_no_stated_unit():
-    meters = 0.7 * METERS
-    assert np.allclose(read(np.uint16(np.where(SKY, 65535, 100 * meters)))[20:], meters[20:], rtol=0.01)
+@pytest.mark.parametrize(
+    ("path", "units_per_meter"),
+    [
+        ("Scene01/clone/frames/depth/Camera_0/depth_00000.png", 100),
+        ("vkitti_1.3.1_depthgt/0001/clone/00000.png", 100),
+        ("drive_0001_sync/proj_depth/groundtruth/image_02/0000000005.png", 256),
+    ],
+)
+def test_the_layout_of_a_data_set_settles_its_unit(tmp_path, path, units_per_meter):
+    meters = METERS * 100 / units_per_meter
+    frame = Frame(np.uint16(np.where(SKY, 65535, 100 * METERS)), 0, "map")
+    for place in (tmp_path / path, tmp_path / "depth.png"):
+        images.write_png(place, frame.pixels)
+    with pytest.raises(InputError, match="cannot tell its depth unit"):
+        DepthReader().inspect([(frame, ROLES)], [tmp_path / "depth.png"])
+    reader = DepthReader()
+    reader.inspect([(frame, ROLES)], [tmp_path / path])
+    assert np.allclose(reader.read(frame, ROLES)[20:], meters[20:], rtol=0.01)
+
+
+def test_a_high_camera_needs_a_stated_unit_unless_the_colors_tell():
+    with pytest.raises(InputError, match="unusually high"):
+        read(5 * METERS)
+    for pixels, encoding in ((5 * METERS, "m"), (as_carla(5 * METERS), None)):
+        assert np.allclose(read(pixels, encoding=encoding)[20:], 5 * METERS[20:], rtol=0.002)
 
 
 def test_8_bits_up_to_100_m_are_not_taken_for_whole_meters():
@@ -167,7 +189,6 @@ def test_a_stated_encoding_counts(pixels, encoding, caplog):
     [
         (METERS[::-1], None, 1, "upside down"),
         (METERS[::-1], "m", 1, "upside down"),
-        (5 * METERS, None, 5, "unusually high"),
         (METERS, "0.1", 0.1, "not at a plausible depth"),
     ],
 )

@@ -52,6 +52,12 @@ _DASH_CAMERA = 1.2
 _MIN_Z_BUFFER_MEDIAN = 0.8
 """Most of a street is over five times as far as the near plane."""
 _RANGE_M = (0.1, 10_000.0)
+_UNITS_OF_LAYOUTS = {
+    r"/frames/depth/Camera_[01]/depth_\d{5}\.png": "cm",  # Virtual KITTI 2
+    r"/vkitti_[\d.]+_depthgt/\d{4}/[^/]+/\d{5}\.png": "cm",  # Virtual KITTI
+    r"/proj_depth/(groundtruth|velodyne_raw)/image_0[23]/\d{10}\.png": "kitti",
+}
+"""How the paths of public data sets end."""
 
 
 @dataclass(frozen=True)
@@ -226,7 +232,7 @@ class DepthReader:
         if not roads and (roads := turned.plausible_roads(self._candidates(frame, turned))):
             log.warning("%s: fits its label map only upside down, so all depth maps are flipped vertically", frame.name)
             self._is_upside_down = True
-        self._encoding = self._only_one(frame, roads) if roads else self._despite_the_road(frame, upright)
+        self._encoding = self._only_one(frame, roads, files) if roads else self._despite_the_road(frame, upright)
 
         nearest_m = np.percentile(self.read(frame, roles), 1, method="nearest")
         log.info(
@@ -292,24 +298,17 @@ class DepthReader:
                 fitted.name,
             )
 
-    def _only_one(self, frame: Frame, roads: list[_Road]) -> _Encoding:
+    def _only_one(self, frame: Frame, roads: list[_Road], files: Sequence[Path]) -> _Encoding:
+        """Return the encoding that the road confirms, if the user, the layout or the road leaves no other."""
+        if self._stated is None and (settled := [road for road in roads if road.encoding.unit == _unit_of_layout(files)]):
+            return settled[0].encoding
         names = " or ".join(road.encoding.name for road in roads)
-        metric = [road.encoding for road in roads if road.encoding.unit not in (_16_BITS_TO_100_M, _16_BITS_TO_1000_M)]
-        if len(roads) > 1 and len(metric) == 1:  # every map of Virtual KITTI could also end at 1,000 m
-            log.warning(
-                "%s: its depth unit may be %s; it is read as %s unless `depth_encoding` says otherwise",
-                frame.name,
-                names,
-                metric[0].name,
-            )
-            return metric[0]
         if len(roads) > 1:
             raise InputError(f"{frame.name}: cannot tell its depth unit; it may be {names}", hint=f"give `depth_encoding`: {names}")
-        if self._stated is None and roads[0].scale > _ON_A_MAST[0]:
-            log.warning(
-                "%s: in the unit %s, the camera is unusually high above the road; if that is wrong, set `depth_encoding`",
-                frame.name,
-                names,
+        if self._stated is None and roads[0].scale > _ON_A_MAST[0] and roads[0].encoding.unit != "carla":  # its colors tell
+            raise InputError(
+                f"{frame.name}: cannot tell its depth unit; in {names}, the camera would be unusually high above the road",
+                hint=f"if it is that high, give `depth_encoding` {names}; or else give the meters per unit, such as 0.1",
             )
         return roads[0].encoding
 
@@ -332,3 +331,8 @@ class DepthReader:
                 "%s: in the stated unit %s, the road is not flat or not at a plausible depth", frame.name, self._stated.name
             )
         return encodings[0]
+
+
+def _unit_of_layout(files: Sequence[Path]) -> str | None:
+    path = files[0].absolute().as_posix() if files else ""
+    return next((unit for ending, unit in _UNITS_OF_LAYOUTS.items() if re.search(f"{ending}$", path)), None)

@@ -41,6 +41,7 @@ class Inputs:
         whole_video: inputs for the whole video, by name, such as a style image.
         plans: the `PlanCache` of a street model, if several streets are made of these inputs.
         scene: for a street model, the `Scene` of a generated drive, if the label maps have a scene file that matches them.
+        is_labeled_footage: whether vidgen has made the label maps of the further input `FRAMES`, so that they belong together.
     """
 
     main: FrameSource
@@ -49,6 +50,7 @@ class Inputs:
     whole_video: Mapping[str, Frame] = field(default_factory=dict)
     plans: Any = None
     scene: Any = None
+    is_labeled_footage: bool = False
 
     @property
     def files(self) -> list[Path]:
@@ -99,19 +101,18 @@ def check_further(inputs: Sequence[FileInput], main: str, named: Mapping[str, An
 
 
 def read_first_frames(where: str | Path, size: Size, count: int) -> tuple[np.ndarray, ...]:
-    """Up to `count` frames for a video to continue, cropped to the aspect of `size`."""
+    """Up to `count` frames for a video of a (height, width) to continue.
+
+    Raises:
+        InputError: they have another aspect ratio, so that they cannot show what the input shows.
+    """
     source = open_source(where)
-    rows, columns = conditions.middle_of_aspect(source.size, size)
-    if (rows.stop - rows.start, columns.stop - columns.start) != source.size:
-        log.warning(
-            "%s: is %dx%d, but the input is %dx%d; using its middle %dx%d",
-            source.name,
-            *reversed(source.size),
-            *reversed(size),
-            columns.stop - columns.start,
-            rows.stop - rows.start,
+    if not conditions.is_same_shape(source.size, size):
+        raise InputError(
+            f"{source.name}: is {source.size[1]}x{source.size[0]}, but the result is {size[1]}x{size[0]}, another aspect ratio",
+            hint="crop or resize it, so that it shows what the first frame of the input shows",
         )
-    return tuple(np.ascontiguousarray(frame.pixels[rows, columns]) for frame in itertools.islice(source, count))
+    return tuple(frame.pixels for frame in itertools.islice(source, count))
 
 
 def only_frame(where: Any, arrays: ArrayFormat = RECOGNIZED) -> Frame:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
@@ -56,7 +57,8 @@ def open_drive(
                 drop_oldest(folder.parent.glob("[!.]*"))
     except OSError as error:
         raise durable.describe_write_failure(error, folder) from error
-    return street.open(labels, instances=instances, frames=frames, depth=depth_maps, keep_plans=keep_plans)
+    inputs = street.open(labels, instances=instances, frames=frames, depth=depth_maps, keep_plans=keep_plans)
+    return replace(inputs, is_labeled_footage=True)
 
 
 def _label(source: FrameSource, labels: Path, instances: Path) -> None:

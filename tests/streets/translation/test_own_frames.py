@@ -14,7 +14,7 @@ from tests.app.studio.test_jobs import small_drive
 from tests.media_clips import write_clip
 from tests.street_scenes import SIZE, drive
 from tests.streets.translation.test_resuming import SMALL, contents, interrupt
-from tests.streets.translation.test_stream import frames_of, translate
+from tests.streets.translation.test_steps import frames_of, translate
 from vidgen.errors import InputError
 from vidgen.media import images
 from vidgen.media.frames import open_source
@@ -97,22 +97,32 @@ def test_frames_that_cannot_belong_to_the_maps_are_refused(street_model, drive_f
             list(street_model.translate(drive_file, frames=frames, weather="rain", **SMALL))
 
 
-@pytest.mark.parametrize(("change", "warning"), [(np.flipud, "the same frames"), (lambda frame: frame // 6, "as dark as night")])
-def test_unsuited_frames_get_a_warning(street_model, drive_file, filmed, caplog, change, warning):
-    list(street_model.translate(drive_file, end="1f", frames=[change(filmed[0]).copy()], weather="rain", **SMALL))
-    assert warning in caplog.text
+def test_dark_frames_get_a_warning(street_model, drive_file, filmed, caplog):
+    list(street_model.translate(drive_file, end="1f", frames=filmed[:1] // 6, weather="rain", **SMALL))
+    assert "as dark as night" in caplog.text
 
 
-def test_frames_in_reverse_get_a_warning(street_model, drive_file, filmed, caplog):
-    next(iter(street_model.translate(drive_file, frames=filmed[::-1], **SMALL)))
-    assert "in order?" in caplog.text
+@pytest.mark.parametrize(
+    "change",
+    [lambda frames: frames[:, ::-1], lambda frames: frames[::-1], lambda frames: np.concatenate([frames[:5], frames[5:, ::-1]])],
+    ids=["other frames", "in reverse", "from the middle on"],
+)
+def test_labels_of_other_frames_do_not_become_ground_truth(street_model, drive_file, filmed, change):
+    with pytest.raises(InputError, match="does not match"):
+        street_model.translate(drive_file, frames=change(filmed).copy(), **SMALL).save("a.mp4", annotations="truth")
+    assert list(Path().iterdir()) == [Path(drive_file.name)]
 
 
-def test_frames_that_are_one_ahead_in_a_bend_get_a_warning(street_model, drive_file, filmed, caplog):
+def test_frames_that_are_one_ahead_in_a_bend_are_refused(street_model, drive_file, filmed):
     stills = frames_of(drive_file, kind="labels")[0], filmed[0]
     maps, frames = ([np.roll(still, 4 * number, axis=1) for number in range(3)] for still in stills)
-    list(street_model.translate(maps[:2], frames=frames[1:], **SMALL))
-    assert "in order?" in caplog.text
+    with pytest.raises(InputError, match="does not match"):
+        list(street_model.translate(maps[:2], frames=frames[1:], **SMALL))
+
+
+def test_a_fade_from_noise_is_no_mismatch(street_model, drive_file, filmed):
+    filmed[:2] = np.random.default_rng(0).integers(4, size=filmed[:2].shape)
+    assert np.array_equal(next(iter(street_model.translate(drive_file, frames=filmed, **SMALL))), filmed[0])
 
 
 def test_a_drive_without_maps_is_labeled_once(drive_file, capsys, real_weights):

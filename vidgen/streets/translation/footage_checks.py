@@ -1,4 +1,4 @@
-"""Warns of footage that will not look right in another weather."""
+"""Checks that footage is what its label maps show, and that it can get another weather."""
 
 from __future__ import annotations
 
@@ -8,8 +8,9 @@ from collections.abc import Sequence
 import cv2
 import numpy as np
 
+from vidgen.errors import InputError
 from vidgen.media.frames import FrameSource
-from vidgen.media.imaging.conditions import resize_image
+from vidgen.media.imaging.conditions import resize_image, resize_labels
 from vidgen.media.imaging.masks import blurred
 from vidgen.media.label_roles import Role, where_role
 
@@ -17,36 +18,64 @@ log = logging.getLogger(__name__)
 
 _NIGHT_LEVEL = 60
 """The brightest tenth of a street by day is far above it."""
-_NEARBY_PX = 15
-_MIN_ALIGNMENT = 1.2
+_NUM_ROWS, _NEARBY_PX = 360, 15
+"""Frames are compared at this height, whatever their own."""
+_MIN_ALIGNMENT = 1.13
+"""Frames of CamVid, Cityscapes, KITTI and CARLA have at least 1.16 with their labels, and 98 % of unrelated ones at most 1.11."""
 _MAX_RIVAL = 1.15
 """Labels that fit another frame this many times as well as their own belong to that one."""
+_MAX_MISFITS = 1 / 3
+"""The share of the samples that may be fades or badly labeled. An offset shows in only one of two neighbors."""
+
+Samples = Sequence[tuple[np.ndarray, np.ndarray]]
+"""Some frames, uint8 [H,W,3], each with the roles of its labels."""
 
 
-def warn_of_unsuited(source: FrameSource, samples: Sequence[tuple[np.ndarray, np.ndarray]]) -> None:
-    """Look at some frames, each with the roles of its labels."""
-    grays = [(cv2.cvtColor(resize_image(frame, roles.shape), cv2.COLOR_RGB2GRAY), roles) for frame, roles in samples]
-    if source.color.bits > 8:
-        log.warning("%s: has %d bits per channel, but the result has 8 bits and no HDR", source.name, source.color.bits)
-    if all(np.percentile(gray, 90) < _NIGHT_LEVEL for gray, _ in grays):
-        log.warning("%s: is as dark as night; its own lamps, glare and noise stay in the result", source.name)
-    if not any(where_role(roles, Role.GROUND).any() for _, roles in grays):
-        log.warning("%s: its labels show no road, so nothing gets wet in rain and depth is only a guess", source.name)
-    if not _belong_together(grays):
-        log.warning("%s: its edges do not align with those of the label maps; are these the same frames, in order?", source.name)
+def check_pairing(source: FrameSource, labels: FrameSource, samples: Samples) -> None:
+    """Check that label maps fit their frames. Within one street any of them fit somewhat, so each is also tried on the others.
 
-
-def _belong_together(samples: Sequence[tuple[np.ndarray, np.ndarray]]) -> bool:
-    """Whether label maps fit their frames. Within one street any of them fit somewhat, so each is also tried on the others."""
-    fits = np.array([[alignment(gray, roles) for gray, _ in samples] for _, roles in samples])
+    Raises:
+        InputError: they show another drive, or other moments of it.
+    """
+    height, width = samples[0][1].shape
+    size = _NUM_ROWS, max(1, round(_NUM_ROWS * width / height))
+    edges = [_edges(_gray(resize_image(frame, size))) for frame, _ in samples]
+    outlines = [_outlines(resize_labels(roles, size)) for _, roles in samples]
+    fits = np.array([[_alignment(*of_frame, of_labels) for of_frame in edges] for of_labels in outlines])
     own, best = fits.diagonal(), fits.max(axis=1, where=np.isfinite(fits), initial=0)
-    return bool(np.median(own) >= _MIN_ALIGNMENT and (best <= _MAX_RIVAL * own).all())
+    is_misfit = (own < _MIN_ALIGNMENT) | (best > _MAX_RIVAL * own)
+    if is_misfit.mean() > _MAX_MISFITS:
+        raise InputError(
+            f"{source.name}: does not match {labels.name}; "
+            f"its edges do not align with the labels in {is_misfit.sum()} of {len(samples)} frames that were compared",
+            hint="give the same frames that the label maps show, in their order; or give the footage alone as the input, "
+            "with a `weather` or a `light`, to have it labeled",
+        )
 
 
-def alignment(gray: np.ndarray, roles: np.ndarray) -> float:
-    """Return how many times as strong a picture's edges are on the outlines of its labels as nearby; about 1 by chance."""
-    smooth = blurred(gray, 1)
-    edges = cv2.morphologyEx(smooth, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8))
-    outlines = cv2.morphologyEx(roles, cv2.MORPH_GRADIENT, np.ones((2, 2), np.uint8)) > 0
-    nearby = blurred(edges, _NEARBY_PX)[outlines].sum()
-    return float(edges[outlines].sum() / nearby) if nearby else np.inf
+def warn_of_unsuited(source: FrameSource, samples: Samples) -> None:
+    """Warn of footage that will not look right in another weather."""
+    if all(np.percentile(_gray(frame), 90) < _NIGHT_LEVEL for frame, _ in samples):
+        log.warning("%s: is as dark as night; its own lamps, glare and noise stay in the result", source.name)
+    if not any(where_role(roles, Role.GROUND).any() for _, roles in samples):
+        log.warning("%s: its labels show no road, so nothing gets wet in rain and depth is only a guess", source.name)
+
+
+def _gray(frame: np.ndarray) -> np.ndarray:
+    return cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY)
+
+
+def _edges(gray: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Return the strength of a picture's edges at each pixel, and its mean nearby."""
+    edges = cv2.morphologyEx(blurred(gray, 1), cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8))
+    return edges, blurred(edges, _NEARBY_PX)
+
+
+def _outlines(roles: np.ndarray) -> np.ndarray:
+    return cv2.morphologyEx(roles, cv2.MORPH_GRADIENT, np.ones((2, 2), np.uint8)) > 0
+
+
+def _alignment(edges: np.ndarray, nearby: np.ndarray, outlines: np.ndarray) -> float:
+    """Return how many times as strong a picture's edges are on some outlines as nearby; about 1 by chance."""
+    by_chance = nearby[outlines].sum()
+    return float(edges[outlines].sum() / by_chance) if by_chance else np.inf

@@ -25,7 +25,7 @@ from vidgen.media.sampling import spread_over
 from vidgen.streets.annotations.formats import CLASS_NAMES
 from vidgen.streets.canvas import Canvas, PaintedCanvas, StreetMaps
 from vidgen.streets.filmed.overlays import Overlays
-from vidgen.streets.translation.footage_checks import warn_of_unsuited
+from vidgen.streets.translation.footage_checks import check_pairing, warn_of_unsuited
 from vidgen.streets.translation.generator import StreetGenerator
 from vidgen.streets.translation.metric_depth import DepthReader
 
@@ -33,7 +33,7 @@ INSTANCES, DEPTH = "instances", "depth"
 """Further inputs that any street model may be given."""
 _OWN_FRAME = "own_frame"
 """Its key in a condition, whose `frames` are the canvas."""
-_NUM_SAMPLES = 3
+_NUM_DEPTH_SAMPLES, _NUM_FOOTAGE_SAMPLES = 3, 5
 _MAX_SIDE_PX = 8192
 _FPS_LIMITS = (1.0, 120.0)
 _FPS_TOLERANCE = 0.2
@@ -96,19 +96,22 @@ class StreetSession(Session):
 
     def inspect_depth(self, inputs: Inputs) -> None:
         """Find the unit of the depth by frames from all over the video, instead of by the first."""
-        self._depth_reader.inspect(self._samples(inputs, DEPTH), inputs.further[DEPTH].paths)
+        self._depth_reader.inspect(self._samples(inputs, DEPTH, _NUM_DEPTH_SAMPLES), inputs.further[DEPTH].paths)
 
     def inspect_frames(self, inputs: Inputs) -> None:
-        """Find the bars and time stamps of a drive's own frames, and warn if they do not suit their labels, or another weather."""
+        """Find the bars and time stamps of a drive's own frames, and check that they suit their labels and another weather."""
         own = inputs.further[FRAMES]
         stills = (checked_picture(own.read(index, index + 1)[0]) for index in spread_over(range(own.count()), NUM_STILLS))
         self.overlays = Overlays.find(stills, may_have_writing=own.count() >= SHORTEST_SCENE)
-        samples = self._samples(inputs, FRAMES, run_length=2)  # neighbors reveal an offset
-        warn_of_unsuited(inputs.further[FRAMES], [(checked_picture(frame), roles) for frame, roles in samples])
+        pairs = self._samples(inputs, FRAMES, _NUM_FOOTAGE_SAMPLES, run_length=2)  # neighbors reveal an offset
+        samples = [(resize_image(checked_picture(frame), self.work_size), roles) for frame, roles in pairs]
+        if not inputs.is_labeled_footage:
+            check_pairing(own, inputs.main, samples)
+        warn_of_unsuited(own, samples)
 
-    def _samples(self, inputs: Inputs, name: str, run_length: int = 1) -> Iterator[tuple[Frame, np.ndarray]]:
+    def _samples(self, inputs: Inputs, name: str, count: int, run_length: int = 1) -> Iterator[tuple[Frame, np.ndarray]]:
         last = inputs.main.count() - 1
-        runs = np.linspace(0, last, _NUM_SAMPLES, dtype=int)[:, None] + np.arange(run_length)
+        runs = np.linspace(0, max(0, last + 1 - run_length), count, dtype=int)[:, None] + np.arange(run_length)
         for index in np.unique(runs.clip(max=last)).tolist():
             (labels,), (other,) = (source.read(index, index + 1) for source in (inputs.main, inputs.further[name]))
             yield other, self._roles_of(self.build({self.main_input: labels}))

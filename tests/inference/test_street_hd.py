@@ -183,18 +183,6 @@ def test_an_explanation_has_the_car_in_the_foreground_and_the_sky_in_the_backgro
     assert np.median(np.abs(panels["background"].astype(int) - panels["frame"])[labels == SKY]) == 0
 
 
-def test_a_paint_that_meets_no_vehicle_or_no_frame_is_reported(model, caplog):
-    labels, (column, row) = with_a_car()
-    paints = f"{column},{row}=red", "10,10@1=blue", f"{column},{row}@2=green"
-    drawn(model, labels, labels, paints=paints)
-    model.session(SIZE, table=TABLE, paints=("20,20=red",)).step(labels)
-    assert [message for message in caplog.messages if "paint" in message] == [
-        "`paint` 10,10@1=blue: has no effect, since frame 1 shows no vehicle at that pixel",
-        f"`paint` {column},{row}@2=green: has no effect, since the last frame has the number 1",
-        "`paint` 20,20=red: has no effect, since frame 0 shows no vehicle at that pixel",
-    ]
-
-
 def test_a_car_that_is_labeled_for_a_moment_is_not_drawn(model):
     empty, (labels, _) = empty_street(), with_a_car()
     frames = drawn(model, *[empty] * 3, *[labels] * 4, *[empty] * 10)
@@ -280,12 +268,6 @@ def test_without_a_look_ahead_it_draws_the_frames_of_a_session(model):
     assert np.abs(drawn(model, *maps, look_ahead=0) - [session.step(one) for one in maps]).max() <= 2
 
 
-def test_a_look_ahead_beyond_the_limit_is_reported_as_it_is_used(model, tmp_path, caplog):
-    translation = model.translate(empty_street()[None], table=TABLE, frame_rate=Fraction(FPS), look_ahead=4)
-    assert translation.save(tmp_path / "street.mp4")["look_ahead_seconds"] == 30 / FPS
-    assert "at most 30 frames ahead, which are 1.5 seconds" in caplog.text
-
-
 def test_what_follows_a_cut_does_not_change_what_precedes_it(model):
     maps = [scene.labels for scene in drive(8, 4)]
     elsewhere = [scene.labels for scene in Drive(seed=7, road="highway", size=SIZE).frames(3)]
@@ -351,3 +333,31 @@ def test_its_graph_draws_the_same_frames(model, tmp_path):
 
 def test_the_file_is_small():
     assert shipped()["street-hd"].stat().st_size < 15_000_000
+
+
+def test_a_paint_that_meets_no_vehicle_or_no_frame_is_refused(model, tmp_path):
+    labels, (column, row) = with_a_car()
+    hit, beside, too_late = f"{column},{row}=red", "10,10@1=blue", f"{column},{row}@2=green"
+    for miss, cause, num_made in ((beside, "frame 1 shows no vehicle", 1), (too_late, "last frame has the number 1", 0)):
+        made = []
+        with pytest.raises(ConfigError, match=cause):
+            model.translate([labels] * 2, table=TABLE, paints=(hit, miss)).save(tmp_path / "a.mp4", report=made.append)
+        assert len(made) == num_made
+        assert not list(tmp_path.iterdir())
+    with pytest.raises(ConfigError, match="frame 0 shows no vehicle"):
+        model.session(SIZE, table=TABLE, paints=("20,20=red",)).step(labels)
+    missed = []
+    assert len(drawn(model, labels, labels, paints=(hit, beside, too_late), on_missed_paint=missed.append)) == 2
+    assert missed == [too_late, beside]
+
+
+def test_a_look_ahead_beyond_the_limit_is_refused_with_the_longest_one(model):
+    with pytest.raises(ConfigError, match="at most 30 frames ahead") as caught:
+        drawn(model, empty_street(), look_ahead=4)
+    assert caught.value.hint == "use `look_ahead` 1.5 or less"
+    assert len(drawn(model, empty_street(), look_ahead=1.5)) == 1
+
+
+def test_it_cannot_continue_a_first_frame(model):
+    with pytest.raises(ConfigError, match="cannot continue"):
+        model.open(empty_street()[None], first_frames="first.png")

@@ -55,12 +55,12 @@ def test_one_frame_from_the_middle_has_its_true_camera(street, tmp_path, name):
 
 
 @pytest.mark.long
-def test_a_folder_with_a_replaced_frame_no_longer_matches(tmp_path):
+def test_a_folder_with_a_replaced_frame_no_longer_matches(tmp_path, caplog):
     drive(tmp_path / "maps", size="64x32", fps=10, seconds=0.3)
     first, second, _ = sorted((tmp_path / "maps").glob("*.png"))
     shutil.copy(first, second)
-    with pytest.raises(InputError, match="edited or cut"):
-        scene_beside(open_source(tmp_path / "maps", kind="labels"))
+    assert scene_beside(open_source(tmp_path / "maps", kind="labels")) is None
+    assert "edited or cut" in caplog.text
 
 
 @pytest.mark.parametrize(
@@ -72,13 +72,19 @@ def test_a_folder_with_a_replaced_frame_no_longer_matches(tmp_path):
         ('"version": 1', '"version": 2', "version 2; expected"),
         ('"seed": 5', '"seed": 6', "a street scene that does not match"),
         ("128", "128000000", "a street scene that does not match"),
-        ('"labels_sha256": "', '"labels_sha256": "0', "other label maps"),
-        ('"instances_sha256": "', '"instances_sha256": "0', "other instance maps"),
     ],
 )
-def test_a_faulty_scene_file_is_reported_and_left_out(street, maps, caplog, old, new, message):
+def test_a_faulty_scene_file_is_refused(street, maps, old, new, message):
     scene = maps.with_name("drive.mkv.scene.json")
     scene.write_text(scene.read_text().replace(old, new))
+    with pytest.raises(InputError, match=message):
+        street.open(maps)
+
+
+@pytest.mark.parametrize(("name", "message"), [("labels", "other label maps"), ("instances", "other instance maps")])
+def test_the_street_of_changed_maps_is_estimated(street, maps, caplog, name, message):
+    scene = maps.with_name("drive.mkv.scene.json")
+    scene.write_text(scene.read_text().replace(f'"{name}_sha256": "', f'"{name}_sha256": "0'))
     assert street.open(maps, instances=maps.with_name("drive.instances.mkv")).scene is None
     assert message in caplog.text
 

@@ -6,11 +6,10 @@ A model runs on torch, or as an exported graph. torch is only imported when need
 from __future__ import annotations
 
 import copy
-import logging
 import math
 import time
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
-from contextlib import nullcontext
+from contextlib import ExitStack, nullcontext
 from dataclasses import replace
 from fractions import Fraction
 from functools import partial
@@ -29,8 +28,8 @@ from vidgen.inference.backends.graphs import TITLES, GraphBackend
 from vidgen.inference.facts import Facts
 from vidgen.inference.inputs import Inputs, Video, check_further, only_frame, open_input, read_first_frames, together
 from vidgen.inference.loading import Prefer, TorchParts, load_parts
-from vidgen.inference.options import OPTION_KEYWORDS, Options, refuse_options
-from vidgen.inference.paints import Stroke
+from vidgen.inference.options import OPTION_KEYWORDS, Options, refuse_options, too_far_ahead
+from vidgen.inference.paints import Stroke, check_frames
 from vidgen.inference.results import TranslatedClip
 from vidgen.inference.session import UNEDITED, Arrays, Backend, Session, WorkSize, at_most, fit, image_array, regions, working_size
 from vidgen.inference.streaming import Destination, LayOut, Translated, reporting, session_steps, write_frames
@@ -64,8 +63,6 @@ if TYPE_CHECKING:
     from vidgen.models.translators.base import Translator
     from vidgen.models.weights.model_file import ModelCard
     from vidgen.types import Condition
-
-log = logging.getLogger(__name__)
 
 _MAX_LOOK_AHEAD_FRAMES = 30
 """Of a model that is no renderer. Each frame that waits takes memory."""
@@ -249,8 +246,12 @@ class Model:
 
         Raises:
             InputError: something is missing, unreadable, or of another length.
+            ConfigError: first frames for a model that cannot continue them.
         """
         refuse_options(self.path, **specific)
+        if first_frames is not None and not self._continues_frames:
+            problem = "does not draw its frames from those before them, so it cannot continue a given one"
+            raise ConfigError(f"`first_frame`: {self.path.stem} {problem}", hint="leave out `first_frame`")
         first, *others = self.inputs or (FileInput("pictures", "picture", None),)
         rate = frame_rate or FOLDER_FRAME_RATE
         arrays = ArrayFormat(layout, value_range)
@@ -294,6 +295,7 @@ class Model:
         inverted: bool = False,
         use_footage: bool = True,
         paints: Sequence[str] = (),
+        on_missed_paint: Callable[[str], None] | None = None,
         **specific: Any,
     ) -> Session:
         """Start a video with inputs of `size` (height, width): one frame in, one frame out.
@@ -306,7 +308,7 @@ class Model:
             class_name: what the video shows, for models of several classes.
             inverted: whether sketches are light on dark.
             use_footage: whether to take texture from the real frames that the model keeps, if it keeps any.
-            paints: see `Options`.
+            paints, on_missed_paint: see `Options`.
             specific: the keywords that a subclass adds.
 
         Raises:
@@ -334,7 +336,7 @@ class Model:
             class_name=class_name,
             inverted=inverted,
             footage=self.footage if use_footage else None,
-            strokes=[Stroke.parse(text, size) for text in paints],
+            strokes=[Stroke.parse(text, size, on_missed_paint) for text in paints],
         )
 
     @property
@@ -368,7 +370,7 @@ class Model:
 
         Raises:
             InputError: a frame cannot be read, or the model's condition is incomplete.
-            ConfigError: smoothing for a model that sees its own past.
+            ConfigError: an option does not suit the model or the video, such as a paint that meets no vehicle.
         """
         options = options or Options()
         self._check_smoothing(options)
@@ -376,6 +378,10 @@ class Model:
         chosen = {name: value for name, value in vars(options).items() if name not in ("smoothing", "look_ahead_seconds")}
         chosen["table"] = self.label_reader(options.table, inputs.main)
         session = self.session(inputs.main.size, **chosen)
+        if options.paints:
+            check_frames(
+                [Stroke.parse(text, session.size, options.on_missed_paint) for text in options.paints], inputs.main.count()
+            )
         session.is_unrounded = isinstance(inputs.main, WorkingSource)
         steps = session_steps(session, inputs, self.preview, options.smoothing, self._look_ahead(inputs, options))
         yield from pipeline.run(steps, together(inputs.sources))
@@ -395,7 +401,7 @@ class Model:
         elif not 0 <= wanted < math.inf:
             raise ConfigError(f"`look_ahead` {wanted:g}: expected 0 seconds or more")
         elif wanted > seconds:
-            log.warning("this model reads at most %d frames ahead, which are %.2g seconds", _MAX_LOOK_AHEAD_FRAMES, seconds)
+            raise too_far_ahead(wanted, _MAX_LOOK_AHEAD_FRAMES, inputs.main.frame_rate)
 
     def _check_smoothing(self, options: Options) -> None:
         """Refuse it for sequential models, except those that `keyframes` may save in place of a per-frame one."""
@@ -404,12 +410,17 @@ class Model:
                 f"smoothing: {self.kind} sees its own earlier frames as input, so it needs no temporal smoothing; leave it out"
             )
 
-    def _write(self, inputs: Inputs, options: Options, destination: Destination) -> tuple[int, int]:
-        """Save a video; returns the number of its frames, and of those that an interrupted run had made."""
+    def _write(self, inputs: Inputs, options: Options, destination: Destination) -> None:
+        """Save a video together with its record."""
         refuse_options(self.path, annotations=destination.annotations)
-        with destination.sink as sink, reporting(sink.name, inputs.main.num_frames, destination.report) as update:
-            frames = self.stream(inputs, options)
-            return write_frames(frames, sink, lay_out=destination.lay_out, report=update, listeners=[destination.on_frame]), 0
+        with ExitStack() as opened:
+            sink = opened.enter_context(destination.sink)
+            with reporting(sink.name, inputs.main.num_frames, destination.report) as update:
+                frames = self.stream(inputs, options)
+                count = write_frames(frames, sink, lay_out=destination.lay_out, report=update, listeners=[destination.on_frame])
+            with durable.together():
+                opened.close()
+                destination.record(count, 0)
 
     def _details(self, inputs: Inputs, options: Options) -> Mapping[str, Any]:
         """Return what this kind of model adds to the JSON file beside a result."""
@@ -435,6 +446,11 @@ class Model:
     def is_sequential(self) -> bool:
         """Whether a frame depends on those before it."""
         return self.facts.num_past_frames > 0
+
+    @property
+    def _continues_frames(self) -> bool:
+        """Whether a given first frame shapes those after it. A model that reads ahead draws a scene of its own."""
+        return self.is_sequential and (self._parts is None or self._parts.translator.look_ahead_seconds is None)
 
     @property
     def has_noise(self) -> bool:
@@ -489,8 +505,10 @@ class Model:
             >>> vidgen.load("street").translate("labels.mkv", weather="rain", light="dusk").save("rain.mp4")  # doctest: +SKIP
         """
         given = {option: opening.pop(keyword) for keyword, option in OPTION_KEYWORDS.items() if keyword in opening}
-        if isinstance(video, Inputs) and opening:
-            log.warning("%s: is open already, so these keywords have no effect: %s", video.main.name, ", ".join(opening))
+        if isinstance(video, Inputs) and (late := [name for name, value in opening.items() if value is not None]):
+            raise ConfigError(
+                f"{video.main.name}: is open already, so it cannot take {', '.join(late)}", hint="pass that to open()"
+            )
         inputs = video if isinstance(video, Inputs) else self.open(video, **opening)
         return Translation(self, inputs, replace(options or Options(), **given))
 
@@ -619,12 +637,16 @@ class Translation:
             model, lay_out = self._prepare(side_by_side=side_by_side)
             sink = clip.result.open(quality=quality, single=main.single, claim=held)
             settings = [type(self).__name__, side_by_side, quality, folder is not None, bool(formats.formats), *clip.keep]
-            destination = Destination(place, sink, clip.stored(lay_out), folder, formats, settings, report, on_frame)
-            count, num_resumed = model._write(clip.inputs, self.options, destination)
-            details = self.describe(count - num_resumed, time.monotonic() - started, side_by_side)
-            details |= {"frames": count, "frames_resumed": num_resumed} if num_resumed else {}
-            details |= {} if annotations is None else {"annotations": str(annotations)}
-            durable.write_json(sidecar_path(path), details)
+            details: dict[str, Any] = {}
+
+            def record(count: int, num_resumed: int) -> None:
+                details.update(self.describe(count - num_resumed, time.monotonic() - started, side_by_side))
+                details.update({"frames": count, "frames_resumed": num_resumed} if num_resumed else {})
+                details.update({} if annotations is None else {"annotations": str(annotations)})
+                durable.write_json(sidecar_path(path), details)
+
+            destination = Destination(place, sink, clip.stored(lay_out), folder, formats, settings, report, on_frame, record)
+            model._write(clip.inputs, self.options, destination)
         return {"output": str(path), **details}
 
     def describe(self, num_frames: int, seconds: float, side_by_side: bool = False) -> dict[str, Any]:

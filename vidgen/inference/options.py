@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import math
+from collections.abc import Callable
 from dataclasses import dataclass, fields
+from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
@@ -31,6 +34,7 @@ class Options:
         camera_height: its height above the road, from 0.3 to 25 meters. By default it is estimated.
         paints: for street-hd, the paints of single vehicles, such as "520,300=red" for the one at that pixel of the first frame, or
             "520,300@12=#203060" for frame 12.
+        on_missed_paint: called with each of those that meets no vehicle. Without it, that is a `ConfigError`.
     """
 
     seed: int = 0
@@ -48,6 +52,7 @@ class Options:
     fov: float | None = None
     camera_height: float | None = None
     paints: tuple[str, ...] = ()
+    on_missed_paint: Callable[[str], None] | None = None
 
 
 _STREET_KEYWORDS = (
@@ -87,3 +92,12 @@ def needs_renderer(option: str, model: Path) -> ConfigError:
     """Return the error for an option of the renderer that was given to another model."""
     owners = "the models street-hd and street" if option == "look_ahead" else "the model street"
     return ConfigError(f"`{option}`: is only for {owners}", hint=f"use street in place of {printable(model.stem)}")
+
+
+def too_far_ahead(seconds: float, max_frames: int, frame_rate: Fraction) -> ConfigError:
+    """Return the error for a look-ahead that is longer than a model's limit."""
+    most = math.floor(100 * max_frames / frame_rate) / 100
+    return ConfigError(
+        f"`look_ahead` {seconds:g}: this model reads at most {max_frames} frames ahead, at {float(frame_rate):g} frames a second",
+        hint=f"use `look_ahead` {most:g} or less",
+    )

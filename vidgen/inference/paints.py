@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-import logging
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -13,8 +12,6 @@ from vidgen.errors import ConfigError, printable
 from vidgen.media.images import parse_color
 from vidgen.models.vid2vid.generators.street_hd.catalog import PAINTS
 from vidgen.types import Size
-
-log = logging.getLogger(__name__)
 
 _FORM = re.compile(r"\s*(\d{1,6})\s*,\s*(\d{1,6})\s*(?:@\s*(\d{1,9})\s*)?=\s*(.+?)\s*")
 _BRIGHTEST = max(PAINTS["white"])
@@ -29,9 +26,10 @@ class Stroke(NamedTuple):
     frame: int
     paint: tuple[float, ...]
     text: str = ""
+    on_miss: Callable[[str], None] | None = None
 
     @classmethod
-    def parse(cls, text: str, size: Size) -> Stroke:
+    def parse(cls, text: str, size: Size, on_miss: Callable[[str], None] | None = None) -> Stroke:
         """Read X,Y=COLOR or X,Y@FRAME=COLOR, for frames of (height, width).
 
         Raises:
@@ -44,7 +42,17 @@ class Stroke(NamedTuple):
         height, width = size
         if column >= width or row >= height:
             raise ConfigError(f"{where}: lies outside the frame, which has {width}x{height} pixels")
-        return cls((column + 0.5) / width, (row + 0.5) / height, frame, _paint_of(found[4], where), text)
+        return cls((column + 0.5) / width, (row + 0.5) / height, frame, _paint_of(found[4], where), text, on_miss)
+
+    def miss(self, why: str, hint: str) -> None:
+        """Tell `on_miss` that it paints nothing.
+
+        Raises:
+            ConfigError: there is no `on_miss`.
+        """
+        if self.on_miss is None:
+            raise ConfigError(f"`paint` {printable(self.text)}: paints nothing, since {why}", hint=hint)
+        self.on_miss(self.text)
 
 
 def brush_for(strokes: Sequence[Stroke], frame: int, size: Size, multiple: int) -> np.ndarray | None:
@@ -58,21 +66,21 @@ def brush_for(strokes: Sequence[Stroke], frame: int, size: Size, multiple: int) 
     return np.array(rows, np.float32) if rows else None
 
 
-def report_misses(strokes: Sequence[Stroke], frame: int, report: Mapping[str, Any]) -> None:
-    """Warn of the strokes of a frame that have met no vehicle, given what the generator reports of that frame."""
+def check_hits(strokes: Sequence[Stroke], frame: int, report: Mapping[str, Any]) -> None:
+    """Check that the strokes of a frame have met a vehicle, given what the generator reports of that frame."""
     own = [stroke for stroke in strokes if stroke.frame == frame]
     if not own or "is_hit" not in report:
         return
     for stroke, is_hit in zip(own, report["is_hit"][0].tolist(), strict=True):
         if not is_hit:
-            log.warning("`paint` %s: has no effect, since frame %d shows no vehicle at that pixel", printable(stroke.text), frame)
+            stroke.miss(f"frame {frame} shows no vehicle at that pixel", "choose the middle of a vehicle that this frame draws")
 
 
-def report_unused(strokes: Sequence[Stroke], num_frames: int) -> None:
-    """Warn of the strokes for frames that a video does not have."""
+def check_frames(strokes: Sequence[Stroke], num_frames: int) -> None:
+    """Check that a video has the frames of all strokes."""
     for stroke in strokes:
         if stroke.frame >= num_frames:
-            log.warning("`paint` %s: has no effect, since the last frame has the number %d", printable(stroke.text), num_frames - 1)
+            stroke.miss(f"the last frame has the number {num_frames - 1}", "count the frames from 0, and from `start` on")
 
 
 def _paint_of(name: str, where: str) -> tuple[float, ...]:

@@ -18,7 +18,7 @@ import numpy as np
 from vidgen.errors import InputError
 from vidgen.inference import pipeline
 from vidgen.inference.facts import Facts
-from vidgen.inference.paints import Stroke, brush_for, report_misses, report_unused
+from vidgen.inference.paints import Stroke, brush_for, check_frames, check_hits
 from vidgen.inference.styles import StyleAssignment
 from vidgen.media.color import to_uint8
 from vidgen.media.frames import Frame
@@ -232,7 +232,7 @@ class Session:
         number = self._num_frames
         frame, self._state = self._backend.step(self._condition(arrays), self._state, self._seed)
         if self._strokes:
-            report_misses(self._strokes, number, getattr(self._state, "memory", {}))
+            check_hits(self._strokes, number, getattr(self._state, "memory", {}))
         return self._picture(frame)
 
     def draw_all(
@@ -244,7 +244,7 @@ class Session:
             look_ahead_seconds: None for a model that cannot.
         """
         yield from pipeline.run(self.steps(look_ahead_seconds, fps), conditions)
-        report_unused(self._strokes, self._num_frames)
+        check_frames(self._strokes, self._num_frames)
 
     def steps(self, look_ahead_seconds: float | None, fps: float) -> pipeline.Steps:
         """Return the steps of `draw_all`, from conditions to drawn frames."""
@@ -253,7 +253,7 @@ class Session:
         numbers = itertools.count(self._num_frames)
 
         def finished(frame: np.ndarray, report: Mapping[str, Any]) -> np.ndarray:
-            report_misses(self._strokes, next(numbers), report)
+            check_hits(self._strokes, next(numbers), report)
             return self._picture(frame)
 
         look_ahead = int(round(look_ahead_seconds * fps, 6))  # a whole number of frames must not be rounded down

@@ -59,6 +59,7 @@ class Destination:
     Attributes:
         place, annotations: the claimed outputs.
         settings: all that decides the files' content besides model, inputs and options, as JSON values.
+        record: writes the JSON file beside it, given the number of frames, and of those that an interrupted run had made.
     """
 
     place: durable.Output
@@ -69,6 +70,7 @@ class Destination:
     settings: Any
     report: progress.Update | None
     on_frame: Callable[[Translated], None] | None
+    record: Callable[[int, int], None]
 
 
 def conditions_of(session: Session, inputs: Inputs) -> Iterator[tuple[Frame, Arrays]]:

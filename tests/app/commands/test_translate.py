@@ -533,17 +533,6 @@ def test_companions_of_another_size_are_refused_before_the_work(instance_run: Pa
         translate(instance_run, [str(labels)], str(tmp_path / "out/"), instances=str(objects))
 
 
-def test_a_portrait_first_frame_is_cropped_and_not_squeezed(
-    run_folder: Path, tmp_path: Path, caplog: pytest.LogCaptureFixture
-) -> None:
-    portrait = np.full((96, 48, 3), 10, np.uint8)
-    portrait[32:64] = 250  # the middle, of the input's aspect
-    write_png(tmp_path / "first.png", portrait)
-    inputs = Model.load(run_folder).open(_label_folder(tmp_path / "in", 2), first_frames=tmp_path / "first.png")
-    assert np.unique(inputs.first_frames[0]).tolist() == [250]
-    assert "first.png: is 48x96, but the input is 48x32; using its middle 48x32" in caplog.text
-
-
 @pytest.mark.parametrize("name", ["two.mp4", "two.avi", "two.png"])
 def test_several_inputs_need_a_folder(run_folder: Path, tmp_path: Path, name: str) -> None:
     source = str(_label_folder(tmp_path / "in", 1))
@@ -589,3 +578,24 @@ def test_a_missing_input_among_several_fails_alone(run_folder: Path, tmp_path: P
     with pytest.raises(PartialFailure, match=r"2 of 3 inputs failed; first error: .*gone\.mp4: not found"):
         translate(run_folder, [str(tmp_path / "gone.mp4"), str(source), str(tmp_path / "empty")], str(tmp_path / "out"))
     assert sorted(os.listdir(tmp_path / "out")) == ["in.mp4", "in.mp4.json", "jobs.jsonl"]
+
+
+def test_a_first_frame_of_another_shape_is_refused(run_folder: Path, tmp_path: Path) -> None:
+    model, labels = Model.load(run_folder), _label_folder(tmp_path / "in", 2)
+    write_png(tmp_path / "large.png", np.zeros((65, 96, 3), np.uint8))
+    assert model.open(labels, first_frames=tmp_path / "large.png").first_frames[0].shape == (65, 96, 3)
+    write_png(tmp_path / "portrait.png", np.zeros((96, 48, 3), np.uint8))
+    with pytest.raises(InputError, match="is 48x96, but the result is 48x32"):
+        model.open(labels, first_frames=tmp_path / "portrait.png")
+
+
+def test_a_video_does_not_replace_an_earlier_one_without_its_record(
+    run_folder: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    model, labels, out = Model.load(run_folder), _label_folder(tmp_path / "in", 2), tmp_path / "out.mp4"
+    model.translate(labels, end="1f").save(out)
+    earlier = out.read_bytes()
+    monkeypatch.setattr("vidgen.inference.model.Translation.describe", lambda *_: 1 / 0)
+    with pytest.raises(ZeroDivisionError):
+        model.translate(labels).save(out, overwrite=True)
+    assert out.read_bytes() == earlier

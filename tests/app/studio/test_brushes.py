@@ -47,7 +47,8 @@ def test_the_command_of_a_painted_street_makes_it_and_a_miss_is_reported(client,
         assert error in client.send("POST", f"/{name}/street", settings).json["error"]
     project = finish(client, name, "street", {"model": "street-hd", "paints": [hit, miss]})
     assert project["job"]["result"]["unpainted"] == [miss]
-    assert {"street-hd", "148,61=red", "80,2@1=#203060"} <= set(assert_command_makes(project["reels"][-1], folder / name))
+    words = set(assert_command_makes(project["reels"][-1], folder / name))
+    assert words & {"street-hd", "148,61=red", "80,2@1=#203060"} == {"street-hd", "148,61=red"}
 
 
 def test_a_stroke_shifts_the_depth_under_it_and_no_other(monkeypatch):

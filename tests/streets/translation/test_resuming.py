@@ -10,6 +10,7 @@ import pytest
 
 from tests.street_scenes import library, maps
 from tests.streets.translation.test_snapshots import restore
+from vidgen.errors import InputError, OutputError
 from vidgen.media.imaging.weather import Weather
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.library import fleet
@@ -65,13 +66,34 @@ def test_a_pipe_goes_on_too(street_model, drive_file, monkeypatch):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("change", ["seed", "input", "damage"])
+@pytest.mark.parametrize("change", ["seed", "input"])
 def test_it_starts_again_after_a_change(street_model, drive_file, caplog, change):
     interrupt(street_model.translate(drive_file, **SMALL), "a.mp4")
     if change == "input":
         drive_file.write_bytes(drive_file.read_bytes())
-    if change == "damage":
-        next(Path(".a.mp4.resume").glob("*.packets")).write_bytes(b"")
     assert "frames_resumed" not in street_model.translate(drive_file, seed=int(change == "seed"), **SMALL).save("a.mp4")
     assert "starting again" in caplog.text
     assert not list(Path().glob(".a*"))
+
+
+@pytest.mark.long
+def test_saved_frames_outlast_read_errors(street_model, drive_file):
+    translation = street_model.translate(drive_file, **SMALL)
+    interrupt(translation, "a.mp4")
+    saved = contents(".a.mp4.resume")
+    for name in saved:
+        file = Path(".a.mp4.resume", name)
+        file.rename("aside")
+        file.mkdir()  # which not even root can read
+        with pytest.raises(OutputError, match="saved frames of the interrupted run cannot be read"):
+            translation.save("a.mp4")
+        file.rmdir()
+        Path("aside").rename(file)
+
+    def unplug(_):
+        raise InputError("drive.mkv: cannot be read")
+
+    with pytest.raises(InputError):
+        translation.save("a.mp4", report=unplug)
+    assert contents(".a.mp4.resume") == saved
+    assert translation.save("a.mp4")["frames_resumed"] == 6

@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 import json
 import threading
+from fractions import Fraction
 from pathlib import Path
 from unittest.mock import patch
 
@@ -50,10 +51,11 @@ def test_a_session_has_the_same_weather(street_model, drive_file):
 
 
 @pytest.mark.long
-def test_keywords_take_the_words_of_the_command_and_are_never_dropped_silently(street_model, drive_file, caplog):
+def test_keywords_take_the_words_of_the_command_and_are_never_dropped_silently(street_model, drive_file):
     inputs = street_model.open(drive_file, end="1f")
-    street_model.translate(inputs, weather="none", look_ahead=np.float32(1), work_size="input", depth="depth").save("a.mp4")
-    assert "have no effect: depth" in caplog.text
+    street_model.translate(inputs, weather="none", look_ahead=np.float32(1), work_size="input").save("a.mp4")
+    with pytest.raises(ConfigError, match="is open already, so it cannot take depth"):
+        street_model.translate(inputs, depth="depth")
 
 
 @pytest.mark.long
@@ -134,11 +136,17 @@ def test_a_map_too_narrow_for_its_height_is_refused_with_its_scaled_size(street_
 
 
 @pytest.mark.long
-def test_a_first_frame_is_named_and_stays_out_of_the_street(street_model, drive_file, caplog):
-    images.write_png(Path("black.png"), np.zeros((*SIZE, 3), np.uint8))
-    (frame,) = street_model.translate(drive_file, end="1f", work_size="input", first_frames="black.png")
-    assert frame.mean() > 30
-    assert "first frame is not used" in caplog.text
+def test_a_first_frame_is_refused(street_model, drive_file):
+    with pytest.raises(ConfigError, match="cannot continue"):
+        street_model.translate(drive_file, first_frames="black.png")
+
+
+@pytest.mark.long
+def test_a_stated_look_ahead_is_never_cut_and_the_default_is_recorded_as_used(street_model, drive_file):
+    fast = street_model.open(frames_of(drive_file, kind="labels")[:1], frame_rate=Fraction(100))
+    with pytest.raises(ConfigError, match="at most 150 frames ahead"):
+        list(street_model.translate(fast, look_ahead=2))
+    assert street_model.translate(fast, work_size="input").save("a.mp4")["look_ahead_seconds"] == 1.5
 
 
 @pytest.mark.long

@@ -16,7 +16,7 @@ from vidgen.app.studio.projects import Project, canvas_size
 from vidgen.app.studio.reels import find_reel
 from vidgen.app.studio.results import Word, new_result, option, results_of
 from vidgen.app.studio.state import Studio
-from vidgen.app.studio.vehicles import Place, VehiclePaint, noting_misses, places_of_vehicle
+from vidgen.app.studio.vehicles import Place, VehiclePaint, places_of_vehicle
 from vidgen.errors import ConfigError, InputError
 from vidgen.inference.annotation_options import AnnotationFormat
 from vidgen.inference.model import Model, Options
@@ -168,14 +168,20 @@ def _translate(
     }
     words = [word for name, value in options.items() if value is not None for word in option(name, value)]
     paints = tuple(text for paint in settings.paints for text in paint.options)
-    words += [word for text in paints for word in option("paint", text)]
+    missed: set[str] = set()
+
+    def command() -> list[str | Path]:
+        painting = [word for text in paints if text not in missed for word in option("paint", text)]
+        return ["translate", settings.model, maps, *words, *painting, *cut, "-o"]
 
     model = Model.load(settings.model, threads=studio.threads)
     if look is not None:
         model = street_like(look, model=model)
     inputs = model.open(maps, instances=given_instances, frames=frames, end=f"{num_frames}f" if cut else None)
     table = None if settings.label_encoding is None else labels.named(settings.label_encoding)
-    chosen = Options(seed=settings.seed, table=table, light=settings.light, weather=settings.weather, paints=paints)
+    chosen = Options(
+        seed=settings.seed, table=table, light=settings.light, weather=settings.weather, paints=paints, on_missed_paint=missed.add
+    )
     translation = model.translate(inputs, options=chosen)
     draft = Draft(inputs.main.size, float(inputs.main.frame_rate), num_frames)
     job.draft = lambda: {**studio.drafts.keep(draft).describe(), "before": reel, "settings": settings.model_dump()}
@@ -184,7 +190,6 @@ def _translate(
         new_result(project, job, "street", before=reel, settings=settings.model_dump()) as (path, record),
         durable.scratch_folder(path.parent) as scratch,  # a street that is stopped here is not continued
         progress.task("making the street", num_frames) as update,
-        noting_misses(paints) as missed,
     ):
 
         def report(num_done: int) -> None:
@@ -192,7 +197,7 @@ def _translate(
                 project.update(label_encoding=settings.label_encoding)
             update(num_done)
 
-        record(["translate", settings.model, maps, *words, *cut, "-o"])
+        record(command())
         annotations = scratch / _ANNOTATIONS if settings.annotations else None
         translation.save(
             scratch / path.name,
@@ -201,6 +206,8 @@ def _translate(
             annotation_format=annotation_format or (),
             on_frame=lambda frame: draft.add(frame.pixels),
         )
+        if missed:  # which the command would refuse
+            record(command())
         if annotations is not None:
             _write_archive(annotations, path.with_suffix(".annotations.zip"))
         with durable.replacing(path) as temporary:

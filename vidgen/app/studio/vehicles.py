@@ -2,10 +2,6 @@
 
 from __future__ import annotations
 
-import logging
-from collections.abc import Collection, Iterator
-from contextlib import contextmanager
-
 import numpy as np
 from pydantic import Field, NonNegativeInt
 
@@ -13,7 +9,6 @@ from vidgen.app.studio.edits import Document
 from vidgen.app.studio.projects import Clip
 from vidgen.app.studio.recognition import STREET_TABLE
 from vidgen.errors import InputError
-from vidgen.inference import paints
 from vidgen.media.imaging.areas import rows_of
 from vidgen.media.imaging.masks import depth_inside, overlap
 from vidgen.media.label_names import family
@@ -82,19 +77,3 @@ def _first_appearance(click: Place, instances: Clip, is_vehicle: np.ndarray) -> 
         frame, mask = frame - 1, earlier
     y, x = np.unravel_index(depth_inside(mask).argmax(), mask.shape)
     return Place(x=int(x), y=int(y), frame=frame)
-
-
-@contextmanager
-def noting_misses(options: Collection[str]) -> Iterator[set[str]]:
-    """Collect those of some values of `--paint` of which the model warns that they have no effect."""
-    missed: set[str] = set()
-
-    def note(record: logging.LogRecord) -> bool:
-        missed.update(option for option in options if option in (record.args or ()))
-        return True
-
-    paints.log.addFilter(note)
-    try:
-        yield missed
-    finally:
-        paints.log.removeFilter(note)

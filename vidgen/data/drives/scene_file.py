@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import hashlib
 import json
+import logging
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
@@ -24,6 +25,9 @@ from vidgen.media.places import scene_path
 from vidgen.streets.library import Library
 from vidgen.system import durable
 
+log = logging.getLogger(__name__)
+
+_WAY_ON = "make the drive again with 'vidgen data drive', or delete this file to estimate the street from the label maps"
 FORMAT, VERSION = "vidgen-scene", 1
 _MAX_BYTES = 1 << 16
 _MIN_AGREEMENT = 0.999
@@ -65,10 +69,10 @@ def write_scene(drive: Drive, labels: Path, instances: Path) -> None:
 
 
 def scene_beside(labels: FrameSource, instances: FrameSource | None = None) -> SceneFile | None:
-    """Read the scene file of some label maps, if they have one.
+    """Read the scene file of some label maps; None if they have none, or have been changed since it was written.
 
     Raises:
-        InputError: it is damaged, or does not describe these maps.
+        InputError: it is damaged, or describes another drive than the one that it was written for.
     """
     place = _place_of(labels)
     if place is None or not place.name or not (path := scene_path(place)).is_file():
@@ -76,14 +80,17 @@ def scene_beside(labels: FrameSource, instances: FrameSource | None = None) -> S
     content = _read(path)
     start = _start_within(labels, content.labels_sha256)
     if start is None:
-        raise InputError(f"{path.name}: this scene file belongs to other label maps, or they were edited or cut")
-    if instances is not None and _start_within(instances, content.instances_sha256) != start:
-        raise InputError(f"{path.name}: this scene file belongs to other instance maps, or they were edited or cut")
-    if (beside := table_beside(labels)) and beside[1].to_dict() != TABLE.by_color.to_dict():
-        raise InputError(f"{path.name}: does not match the label table {beside[0]}")
-    if not _shows(labels, content.drive, start):
-        raise InputError(f"{path.name}: describes a street scene that does not match the label maps")
-    return SceneFile(path, content.drive, start)
+        change = "belongs to other label maps, or they were edited or cut"
+    elif instances is not None and _start_within(instances, content.instances_sha256) != start:
+        change = "belongs to other instance maps, or they were edited or cut"
+    elif (beside := table_beside(labels)) and beside[1].to_dict() != TABLE.by_color.to_dict():
+        change = f"does not match the label table {beside[0]}"
+    elif _shows(labels, content.drive, start):
+        return SceneFile(path, content.drive, start)
+    else:
+        raise InputError(f"{path.name}: describes a street scene that does not match the label maps", hint=_WAY_ON)
+    log.warning("%s: this scene file %s; the street is estimated from the label maps", path.name, change)
+    return None
 
 
 def _read(path: Path) -> _Content:
@@ -93,8 +100,10 @@ def _read(path: Path) -> _Content:
         if (values["format"], values["version"]) == (FORMAT, VERSION):
             return _Content.model_validate(values)
     except (OSError, ValueError, LookupError, TypeError, RecursionError, InputError) as error:
-        raise InputError(f"{path.name}: is damaged") from error
-    raise InputError(f"{path.name}: is {values['format']!r} version {values['version']!r}; expected {FORMAT!r} version {VERSION}")
+        raise InputError(f"{path.name}: is damaged", hint=_WAY_ON) from error
+    raise InputError(
+        f"{path.name}: is {values['format']!r} version {values['version']!r}; expected {FORMAT!r} version {VERSION}", hint=_WAY_ON
+    )
 
 
 def _place_of(source: FrameSource) -> Path | None:

@@ -12,7 +12,6 @@ from contextlib import closing
 from dataclasses import replace
 from fractions import Fraction
 from functools import cached_property, partial
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import cv2
@@ -23,6 +22,7 @@ from vidgen.errors import ConfigError, InputError
 from vidgen.inference import pipeline
 from vidgen.inference.inputs import FRAMES, Inputs, Video, open_input
 from vidgen.inference.model import Model, Options
+from vidgen.inference.options import too_far_ahead
 from vidgen.inference.streaming import Destination, Translated
 from vidgen.media.arrays import ArrayFormat, is_in_memory
 from vidgen.media.depth import open_depth
@@ -88,6 +88,11 @@ class StreetModel(Model):
         """True: a model without a sequential generator borrows the included one."""
         return True
 
+    @property
+    def _continues_frames(self) -> bool:
+        """False: a street is made of other photos."""
+        return False
+
     def with_library(self, library: Library) -> StreetModel:
         """This model with other photos; see `vidgen.street_like`."""
         other = copy.copy(self)
@@ -102,7 +107,6 @@ class StreetModel(Model):
         frames: Video | FrameSource | None = None,
         depth: Video | FrameSource | None = None,
         keep_plans: bool = False,
-        first_frames: str | Path | Model | None = None,
         start: str | None = None,
         end: str | None = None,
         frame_rate: Fraction | None = None,
@@ -116,8 +120,6 @@ class StreetModel(Model):
             depth: a simulator's depth maps, which replace the estimate.
             keep_plans: plan the drive only once, however often these inputs are translated.
         """
-        if first_frames is not None:
-            log.warning("`first_frame`: the first frame is not used, since street models cannot start from a given image")
         arrays = ArrayFormat(opening.get("layout"), opening.get("value_range"))
         if is_in_memory(frames):
             frames = arrays.pictures(frames, FRAMES)
@@ -143,7 +145,8 @@ class StreetModel(Model):
             if source.count() != main.count():
                 raise InputError(f"{source.name}: has {source.count()} {noun}, but {main.name} has {main.count()} frames")
             further[name] = source
-        return replace(inputs, further=further, plans=PlanCache() if keep_plans else None, scene=_scene_of(inputs))
+        scene = None if FRAMES in further or DEPTH in further else plugins.find("scene file")(main, further.get(INSTANCES))
+        return replace(inputs, further=further, plans=PlanCache() if keep_plans else None, scene=scene)
 
     def session(
         self,
@@ -178,7 +181,7 @@ class StreetModel(Model):
     def _steps(self, inputs: Inputs, options: Options) -> DriveSteps:
         self._check_smoothing(options)
         fps = float(inputs.template.frame_rate)
-        look_ahead = min(round(_look_ahead_seconds(options) * fps), MAX_LOOK_AHEAD_FRAMES)
+        look_ahead = round(_look_ahead_seconds(inputs, options) * fps)
         session = self._start(inputs.main.size, options, fps, look_ahead, inputs)
         if DEPTH in inputs.further:
             session.inspect_depth(inputs)
@@ -209,8 +212,6 @@ class StreetModel(Model):
         scene: Scene = inputs.scene
         if options.fov is not None or options.camera_height is not None:
             return "the camera is stated"
-        if DEPTH in inputs.further or FRAMES in inputs.further:
-            return "depth maps or frames are given"
         if options.table is not None and options.table.names != scene.table.names:
             return "another label table is given"
         if options.look_ahead_seconds == 0:
@@ -282,7 +283,7 @@ class StreetModel(Model):
     def _device(self) -> str:
         return str(self._parts.runtime.device) if self._parts else "cpu"
 
-    def _write(self, inputs: Inputs, options: Options, destination: Destination) -> tuple[int, int]:
+    def _write(self, inputs: Inputs, options: Options, destination: Destination) -> None:
         engine = self.choice.backend, self.choice.precision, self._device
         chosen = {**vars(options), "style": None, "table": None if options.table is None else options.table.to_dict()}
         settings = [
@@ -298,7 +299,6 @@ class StreetModel(Model):
             Checkpoints(destination.place, steps, [*settings, destination.settings]) as checkpoints,
         ):
             write_street(steps, checkpoints, destination)
-        return steps.num_done, checkpoints.num_resumed
 
     def _panels(self, frame: Translated, generated: np.ndarray, size: Size) -> dict[str, np.ndarray]:
         assert isinstance(frame, StreetFrame)
@@ -320,7 +320,7 @@ class StreetModel(Model):
             "depth": inputs.further[DEPTH].name if DEPTH in inputs.further else None,
             "frames_of": inputs.further[FRAMES].name if FRAMES in inputs.further else None,
             "seed": int(options.seed),
-            "look_ahead_seconds": _look_ahead_seconds(options),
+            "look_ahead_seconds": _look_ahead_seconds(inputs, options),
             "fov": options.fov,
             "camera_height": options.camera_height,
             "scene": None if scene is None else str(scene.path),
@@ -328,17 +328,12 @@ class StreetModel(Model):
         return {name: value for name, value in details.items() if value is not None}
 
 
-def _scene_of(inputs: Inputs) -> Scene | None:
-    """Read the scene file beside the label maps. They can do without it, so a fault in it is only worth a warning."""
-    try:
-        return plugins.find("scene file")(inputs.main, inputs.further.get(INSTANCES))
-    except InputError as error:
-        log.warning("%s; the street is estimated from the label maps", error)
-        return None
-
-
-def _look_ahead_seconds(options: Options) -> float:
-    seconds = options.look_ahead_seconds
-    if seconds is not None and not 0 <= seconds <= MAX_LOOK_AHEAD_SECONDS:
+def _look_ahead_seconds(inputs: Inputs, options: Options) -> float:
+    seconds, frame_rate = options.look_ahead_seconds, inputs.template.frame_rate
+    if seconds is None:
+        return min(LOOK_AHEAD_SECONDS, float(MAX_LOOK_AHEAD_FRAMES / frame_rate))
+    if not 0 <= seconds <= MAX_LOOK_AHEAD_SECONDS:
         raise ConfigError(f"`look_ahead` {seconds:g}: expected 0 to {MAX_LOOK_AHEAD_SECONDS:g} seconds")
-    return LOOK_AHEAD_SECONDS if seconds is None else seconds
+    if round(seconds * float(frame_rate)) > MAX_LOOK_AHEAD_FRAMES:
+        raise too_far_ahead(seconds, MAX_LOOK_AHEAD_FRAMES, frame_rate)
+    return seconds

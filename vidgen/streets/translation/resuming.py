@@ -10,7 +10,7 @@ import hashlib
 import json
 import logging
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from importlib import metadata
 from pathlib import Path
 from typing import Any
@@ -18,7 +18,7 @@ from typing import Any
 import numpy as np
 
 import vidgen
-from vidgen.errors import InputError
+from vidgen.errors import OutputError, printable
 from vidgen.inference import pipeline
 from vidgen.inference.inputs import Inputs
 from vidgen.inference.streaming import Destination, Translated, reporting, write_frames
@@ -50,6 +50,7 @@ class Checkpoints:
     def __init__(self, output: durable.Output, steps: DriveSteps, settings: Any) -> None:
         self.folder = output.lock_path.with_suffix(".resume")
         self.num_resumed = self._num_saved = 0
+        self._is_empty = False
         self._name = output.label
         self._job = _hash_job(steps.inputs, settings)
         self._constants = steps.session.library, *fleet.shapes()
@@ -59,27 +60,39 @@ class Checkpoints:
         return self
 
     def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
-        """Keep the folder only if another run can use it; an input that must be mended makes it another job."""
-        if error is None or isinstance(error, InputError) or not (self.folder / _INDEX).exists():
+        """Keep the folder after any error, if it has a finished part."""
+        if error is None or self._is_empty:
             durable.operations.remove(self.folder)
         elif isinstance(error, KeyboardInterrupt) and self._num_saved:
             raise KeyboardInterrupt(f"{self._name}: {self._num_saved} frames are saved; run the same command to resume") from None
 
     def load(self) -> Any:
-        """Return the last saved state. If there is none to go on from, empty the folder and return None."""
-        if (self.folder / _INDEX).is_file() and not self.folder.is_symlink():
-            try:
-                return self._read()
-            except (OSError, ValueError, LookupError, TypeError) as error:
-                log.warning("%s: starting again, since the interrupted run cannot be continued: %s", self._name, error)
+        """Return the last saved state. If this job has none, empty the folder and return None.
+
+        Raises:
+            OutputError: the saved parts cannot be read. They stay, since the cause may pass.
+        """
+        try:
+            if (index := self._index()) is not None and index["job"] == self._job:
+                return self._read(index)
+        except (OSError, ValueError, LookupError, TypeError) as error:
+            raise OutputError(
+                f"{self._name}: the saved frames of the interrupted run cannot be read: {error}",
+                hint=f"run the same command when they can be read again, or delete {printable(self.folder)} to start anew",
+            ) from error
+        if index is not None:
+            log.warning("%s: starting again, since the interrupted run had other inputs, options or another vidgen", self._name)
+        self._is_empty = True
         durable.operations.remove(self.folder)
         durable.operations.make_folder(self.folder)
         return None
 
-    def _read(self) -> Any:
-        index = json.loads((self.folder / _INDEX).read_bytes())
-        if index["job"] != self._job:
-            raise ValueError("it had other inputs, options or another version of vidgen")
+    def _index(self) -> Any:
+        with suppress(FileNotFoundError, NotADirectoryError):
+            return None if self.folder.is_symlink() else json.loads((self.folder / _INDEX).read_bytes())
+        return None
+
+    def _read(self, index: Any) -> Any:
         sha256s, present = dict(index["files"]), {file.name: file for file in self.folder.iterdir()}
         for name, sha256 in sha256s.items():
             if name not in present or durable.fingerprint(present[name]).sha256 != sha256:
@@ -110,6 +123,7 @@ class Checkpoints:
             for piece in snapshots.dump(state, self._constants):
                 file.write(piece)
         files = {**self._sha256s, path.name: durable.fingerprint(path).sha256}
+        self._is_empty = False
         durable.write_json(self.folder / _INDEX, {"job": self._job, "frames": num_frames, "files": files})
         self._num_saved = num_frames
         for earlier in set(self.folder.glob(f"*{_STATE}")) - {path}:
@@ -120,7 +134,7 @@ class Checkpoints:
 
 
 def write_street(steps: DriveSteps, checkpoints: Checkpoints, destination: Destination) -> None:
-    """Write a street and its annotations, from the last checkpoint on. Both appear together."""
+    """Write a street and its annotations, from the last checkpoint on. They appear together with its record."""
     main, annotations = steps.inputs.template, destination.annotations
     written_size = main.size
 
@@ -161,6 +175,7 @@ def write_street(steps: DriveSteps, checkpoints: Checkpoints, destination: Desti
             if annotator and annotations:
                 annotator.publish(annotations)
             opened.close()
+            destination.record(steps.num_done, checkpoints.num_resumed)
 
 
 def _hash_job(inputs: Inputs, settings: Any) -> str:

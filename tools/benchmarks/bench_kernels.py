@@ -1,124 +1,118 @@
-"""The share of CPU time that each family of kernels saves, by switching it off. A family must save 5 % of some command.
+"""Compares the CPU time and the frames of whole commands with those of an earlier version, and with plain torch.
 
-    python tools/benchmarks/bench_kernels.py [WORKLOAD ...]
+    python tools/benchmarks/bench_kernels.py --before HEAD~5
+    python tools/benchmarks/bench_kernels.py --before ../older --demo demo --precision fp32 --plain street-hd paired
 
-All variants of a workload take turns, on one thread in fp32, so that other load affects them equally. Startup is not counted.
+Each command runs once to fill the caches. The versions then take turns, so that other load affects them equally, and the fastest
+run counts. A short run makes one frame or step, and a long one tells what each further one costs.
 """
 
 from __future__ import annotations
 
+import os
+import shutil
+import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
-from functools import partial
 from pathlib import Path
-from types import SimpleNamespace
-from unittest.mock import patch
+from typing import NamedTuple
 
+import click
 import numpy as np
 
-import vidgen
-from flow.engines import Dis
-from vidgen.data.street import Street, write_clip
-from vidgen.media import labels
-from vidgen.models import translators
-from vidgen.models.runtime import limit_threads
-from vidgen.models.weights.files import pack
-from vidgen.models.weights.model_file import ModelCard
-from vidgen.system import heap
-from vidgen.training.recorder import Recorder
+from tools.stress.same_training import REPOSITORY, checkout
+from vidgen.media.frames import open_source
 
 
-def never(*_: object, **__: object) -> bool:
-    """Replaces the condition under which a kernel is used."""
-    return False
+class Workload(NamedTuple):
+    """A command in the folder of `vidgen demo`, in which {count} is the number of frames or steps, and that of its long run."""
+
+    command: str
+    count: int
 
 
-NO_COMPILER = SimpleNamespace(suit=never, fit=never)
-SEARCH = Dis()._search
-OPENCV_FLOW = {"kernels.dis._estimate": lambda first, second, _: SEARCH(first, second).transpose(2, 0, 1)}
-SWITCHES: dict[str, dict[str, object]] = {
-    "none": {},
-    "Winograd": {"kernels.winograd.pays": never, "networks.trainable_convolution.TrainableWinograd._pays": never},
-    "bottleneck": {"networks.efficientnet.compiler": NO_COMPILER},
-    "label borders": {"networks.fast_convolution.ByBorders.applies": never},
-    "warps": {"networks.warps.compiler": NO_COMPILER, "networks.tiled_noise.compiler": NO_COMPILER},
-    "embedding": {"networks.compact_embedding.compiler": NO_COMPILER},
-    "surfaces": {"networks.planes.compiler": NO_COMPILER, "vid2vid.blocks.neural_textures.compiler": NO_COMPILER},
-    "optical flow": OPENCV_FLOW,
-    "all": {"kernels.machine_code.is_wanted": never, **OPENCV_FLOW},
+_TRANSLATE = "translate --backend torch --end {count}f --precision {precision} -o {out}/ "
+WORKLOADS = {
+    "street-hd": Workload(_TRANSLATE + "street-hd segmentation.mkv", 75),
+    "street": Workload(_TRANSLATE + "street segmentation.mkv", 30),
+    "paired": Workload(_TRANSLATE + "{paired} other.mp4", 24),
+    "train": Workload("train noisy.mp4 --target clean.mp4 --steps {count} --set train.precision={precision} -o {out}", 60),
+    "evaluate": Workload("evaluate flicker.mp4 --end {count}f", 48),
+    "street-gan": Workload(_TRANSLATE + "street-gan segmentation.mkv", 30),
+    "street-world": Workload(_TRANSLATE + "street-world segmentation.mkv", 60),
 }
-Times = dict[str, list[float]]
+_SHORTEST = {"evaluate": 4}
 
 
-@contextmanager
-def without(family: str) -> Iterator[None]:
-    """A context in which torch does the work of a family."""
-    with ExitStack() as stack:
-        for target, value in SWITCHES[family].items():
-            stack.enter_context(patch(f"vidgen.{target}", value))
-        yield
+class Version(NamedTuple):
+    """A checkout, and whether it may use kernels."""
+
+    name: str
+    tree: Path
+    has_kernels: bool = True
+
+    def run(self, command: list[str], folder: Path) -> tuple[float, float]:
+        """Run vidgen, and return the seconds of the CPU and those of the clock."""
+        environment = os.environ | {"PYTHONPATH": str(self.tree), "VIDGEN_KERNELS": str(int(self.has_kernels))}
+        before, started = os.times(), time.perf_counter()
+        done = subprocess.run([sys.executable, "-m", "vidgen", *command], cwd=folder, env=environment, capture_output=True)
+        if done.returncode:
+            raise click.ClickException(f"{self.name}: vidgen {' '.join(command)}\n{done.stderr.decode()}")
+        after = os.times()
+        cpu_seconds = after.children_user + after.children_system - before.children_user - before.children_system
+        return cpu_seconds, time.perf_counter() - started
 
 
-def translation(model: str | Path, size: tuple[int, int], num_frames: int, families: list[str], _: Path) -> Times:
-    """Seconds of each frame after the first two, which compile."""
-    sessions, times = {}, {family: [] for family in families}
-    for frame in Street(1, *size).frames(num_frames + 2):
-        for family in families:
-            with without(family):
-                if family not in sessions:
-                    sessions[family] = vidgen.load(model, device="cpu", precision="fp32").session(size, work_size="input")
-                started = time.process_time()
-                sessions[family].step(frame.labels)
-                times[family].append(time.process_time() - started)
-    return {family: seconds[2:] for family, seconds in times.items()}
+def compare(name: str, versions: list[Version], demo: Path, scratch: Path, precision: str, repeats: int) -> None:
+    """Print a line for each version of a workload."""
+    workload, shortest = WORKLOADS[name], _SHORTEST.get(name, 1)
+
+    def run(version: Version, count: int) -> tuple[float, float]:
+        shutil.rmtree(out := scratch / version.name, ignore_errors=True)
+        values = {"count": count, "precision": precision, "out": out, "paired": scratch / "paired"}
+        return version.run([word.format_map(values) for word in workload.command.split()], demo)
+
+    for version in versions:
+        run(version, shortest)
+    counts = shortest, workload.count
+    seconds = np.min([[[run(version, count) for version in versions] for count in counts] for _ in range(repeats)], axis=0)
+    (start, clock), (whole, _) = seconds.transpose(0, 2, 1)
+    each_ms = 1000 * (whole - start) / (workload.count - shortest)
+    for index, version in enumerate(versions):
+        line = f"{name:13}{version.name:7}"
+        for title, values in (("CPU s", whole), ("CPU ms each", each_ms), ("first: CPU s", start), ("clock s", clock)):
+            line += f"  {title} {values[index]:6.1f} ({values[index] / values[0]:.2f})"
+        if index and workload.command.startswith("translate"):
+            levels = _differences(scratch / versions[0].name, scratch / version.name)
+            line += f"  levels {np.mean(levels):.2f}, worst frame {max(levels):.2f}"
+        print(line, flush=True)
 
 
-def published(families: list[str], folder: Path) -> Times:
-    """The generator of the vid2vid paper at a quarter of its width, with random weights."""
-    module, size = translators.find("vid2vid"), (128, 256)
-    config = module.Config(num_labels=35, first_frame="zeros", generator={"base_channels": 32}).for_use()
-    card = ModelCard(config, {"labels": {"num_classes": 35}}, labels.plain(35), size)
-    (folder / "model.safetensors").write_bytes(pack(module.build(config, {}).state_dict(), card.metadata()))
-    return translation(folder / "model.safetensors", size, 5, families, folder)
+def _differences(first: Path, second: Path) -> list[float]:
+    pairs = zip(open_source(first), open_source(second), strict=True)
+    return [float(np.abs(one.pixels.astype(int) - other.pixels).mean()) for one, other in pairs]
 
 
-def training(families: list[str], folder: Path) -> Times:
-    """Seconds of the first updates of `vidgen train CLIP`."""
-    write_clip(folder / "data", Street(1, 144, 256), 12)
-    ends, switch = [], ExitStack()
+@click.command(help=__doc__)
+@click.argument("names", nargs=-1, type=click.Choice(list(WORKLOADS)))
+@click.option("--before", required=True, help="The earlier checkout or commit.")
+@click.option("--demo", type=click.Path(exists=True, path_type=Path), help="A folder that vidgen demo has written.")
+@click.option("--precision", default="auto", type=click.Choice(["auto", "fp32", "bf16"]))
+@click.option("--plain", is_flag=True, help="Also run this version with VIDGEN_KERNELS=0.")
+@click.option("--repeats", default=2, type=click.IntRange(1))
+def main(names: tuple[str, ...], before: str, demo: Path | None, precision: str, plain: bool, repeats: int) -> None:
+    with checkout(before) as tree, tempfile.TemporaryDirectory() as temporary:
+        scratch, earlier = Path(temporary), Version("before", tree)
+        versions = [earlier, Version("now", REPOSITORY), *[Version("plain", REPOSITORY, has_kernels=False)] * plain]
+        if demo is None:
+            earlier.run(["demo"], scratch)
+            demo = scratch / "demo"
+        if "paired" in (names or WORKLOADS):
+            earlier.run(["train", "noisy.mp4", "--target", "clean.mp4", "--steps", "30", "-o", str(scratch / "paired")], demo)
+        for name in names or WORKLOADS:
+            compare(name, versions, demo, scratch, precision, repeats)
 
-    def step_done(*_: object) -> bool:
-        switch.close()
-        switch.enter_context(without(families[len(ends) % len(families)]))
-        ends.append(time.process_time())
-        return False
-
-    sets = [f"data.root={folder / 'data'}", "data.target=images", "data.condition.labels.folder=labels", "data.workers=0"]
-    sets.append("data.cache_mb=0")  # crops, which most updates use, have no cached flow
-    with switch, patch.object(Recorder, "step_done", step_done):
-        vidgen.train(
-            "vid2vid/one_clip_lean", folder / "run", sets=sets, steps=8 * len(families) + 1, precision="fp32", device="cpu"
-        )
-    return {family: np.diff(ends)[index :: len(families)].tolist()[1:] for index, family in enumerate(families)}
-
-
-WORKLOADS: dict[str, tuple[Callable[[list[str], Path], Times], list[str]]] = {
-    "compact": (partial(translation, "any", (272, 480), 14), ["Winograd", "warps", "embedding"]),
-    "street": (partial(translation, "street", (512, 1024), 14), ["Winograd", "warps", "surfaces"]),
-    "published": (published, ["Winograd", "label borders"]),
-    "training": (training, ["Winograd", "bottleneck", "optical flow"]),
-}
 
 if __name__ == "__main__":
-    heap.keep_freed_memory()
-    limit_threads(1)
-    for name in sys.argv[1:] or WORKLOADS:
-        measure, used = WORKLOADS[name]
-        with tempfile.TemporaryDirectory() as temporary:
-            found = measure(["none", *used, "all"], Path(temporary))
-        base = found.pop("none")
-        saved = ", ".join(f"{family} {1 - np.median(np.divide(base, seconds)):.0%}" for family, seconds in found.items())
-        print(f"{name}: {1000 * np.median(base):.0f} ms; saved by {saved}", flush=True)
+    main()

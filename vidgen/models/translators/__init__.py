@@ -22,22 +22,19 @@ def _names() -> list[str]:
 
 
 @cache
-def _imported() -> tuple[dict[str, ModuleType], dict[str, str]]:
-    """Translators by name, and the reasons why others cannot be imported: one broken file does not affect the rest."""
-    modules: dict[str, ModuleType] = {}
-    broken: dict[str, str] = {}
-    for name in _names():
-        try:
-            modules[name] = importlib.import_module(f"{__name__}.{name}")
-        except Exception as error:
-            broken[name] = f"{type(error).__name__}: {error}"
-            log.warning("translator %s cannot be imported (%s); other translators still work", name, broken[name])
-    return modules, broken
+def _imported(name: str) -> ModuleType | str:
+    """A translator, or the reason why it cannot be imported: one broken file does not affect the rest."""
+    try:
+        return importlib.import_module(f"{__name__}.{name}")
+    except Exception as error:
+        reason = f"{type(error).__name__}: {error}"
+        log.warning("translator %s cannot be imported (%s); other translators still work", name, reason)
+        return reason
 
 
 def available() -> dict[str, ModuleType]:
     """Name -> module of every translator that can be imported."""
-    return _imported()[0]
+    return {name: module for name in _names() if isinstance(module := _imported(name), ModuleType)}
 
 
 def declarations() -> dict[str, ModuleType]:
@@ -50,8 +47,8 @@ def declarations() -> dict[str, ModuleType]:
     for name in _names():
         if name in apart:
             found[name] = importlib.import_module(f"{__name__}.settings.{name}")
-        elif name in available():
-            found[name] = available()[name]
+        elif isinstance(module := _imported(name), ModuleType):
+            found[name] = module
     return found
 
 
@@ -65,14 +62,13 @@ def declared(kind: str, where: str = "model.kind") -> ModuleType:
 
 
 def find(kind: str, where: str = "model.kind") -> ModuleType:
-    """The module of one translator.
+    """The module of one translator. The others are not imported, which would delay the first frame.
 
     Raises:
         ConfigError: there is no such translator, or its file cannot be imported.
     """
-    modules, broken = _imported()
-    if kind in broken:
-        raise ConfigError(f"{where}: {kind} cannot be imported here ({broken[kind]})")
-    if kind not in modules:
-        raise ConfigError(f"{where}: {kind!r} is not a translator; known are {', '.join(modules)}")
-    return modules[kind]
+    if kind not in _names():
+        raise ConfigError(f"{where}: {kind!r} is not a translator; known are {', '.join(available())}")
+    if isinstance(module := _imported(kind), str):
+        raise ConfigError(f"{where}: {kind} cannot be imported here ({module})")
+    return module

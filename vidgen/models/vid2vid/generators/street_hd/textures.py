@@ -16,6 +16,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from vidgen.models.networks import planes
 from vidgen.models.networks.atlas import sample_atlas
 from vidgen.models.networks.derived import derived
 
@@ -90,7 +91,7 @@ class Textures(nn.Module):
     def texels(self) -> Tensor:
         """Return the atlas without its `tones`, [C,H,W]."""
         brightness, paint = self.detail[:1].float(), self.detail[1:].float()
-        colors = _doubled(self.colors.float()).add_(brightness)
+        colors = planes.enlarge(self.colors[None], 2)[0].add_(brightness)
         return torch.cat([colors, paint]) if len(paint) else colors
 
     def toned(self) -> Iterator[Tensor]:
@@ -99,7 +100,7 @@ class Textures(nn.Module):
         for channel, tone in zip(colors, _TONE_RATE * self.tones.float()[:, :, self.owners], strict=True):
             toned = channel + tone.sum(0)
             for color, share in zip(colors, tone[:3], strict=True):
-                toned = torch.addcmul(toned, share, color)
+                toned.addcmul_(share, color)
             yield toned
         yield from paint
 
@@ -138,7 +139,3 @@ class Textures(nn.Module):
 def as_bytes(texels: Tensor) -> Tensor:
     """Round a parameter of `Textures` for a compact model file."""
     return (_STEPS * texels.clamp(-1, 1)).round().to(torch.int8)
-
-
-def _doubled(image: Tensor) -> Tensor:
-    return F.interpolate(image[None], scale_factor=2, mode="bilinear")[0]

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 import cv2
 import numpy as np
+import torch
 
 from vidgen.models.kernels.formulas import Values, clamp, jitable, lerp, minimum
 from vidgen.models.networks.atlas import in_copies
@@ -32,6 +33,7 @@ class Mipmaps(NamedTuple):
     reduction: float
 
 
+@torch.inference_mode()
 def packed(textures: Textures) -> Mipmaps:
     """Round the atlas to bytes, and halve it."""
     channels, scales = [], []

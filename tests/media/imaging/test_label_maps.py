@@ -20,7 +20,8 @@ NOISE = np.random.default_rng(1).integers(0, 256, (96, 128, 3), np.uint8)
         pytest.param((ROWS // 8 * 1000 + COLUMNS // 8).astype(np.uint16), False, True, id="many objects"),
         pytest.param(NOISE, False, False, id="photo"),
         pytest.param(np.pad(NOISE, ((180, 180), (0, 0), (0, 0))), False, False, id="photo between bars"),
-        pytest.param(np.dstack([100 + ROWS.astype(np.uint8)] * 3), False, False, id="fog"),
+        pytest.param(ROWS.astype(np.uint8), False, False, id="gradient"),
+        pytest.param(np.dstack([(100 + ROWS // 5 + COLUMNS // 5).astype(np.uint8)] * 3), False, False, id="fog"),
     ],
 )
 def test_flat_regions_make_a_label_map(pixels: np.ndarray, alone: bool, with_any_count: bool) -> None:

@@ -15,8 +15,8 @@ from vidgen.app.jobs.clips import is_copy, names_file
 from vidgen.errors import ConfigError, InputError, printable
 from vidgen.media import images, paths
 from vidgen.media.frames import sidecar_place
+from vidgen.media.imaging.label_maps import is_shaded
 from vidgen.media.imaging.weather import NO_WEATHER, Weather
-from vidgen.media.label_colors import is_shaded
 from vidgen.media.photo_sets import copying
 from vidgen.media.photo_sets.files import DataSet, Name, has_several_sizes
 from vidgen.media.photo_sets.roles import Roles, find_roles

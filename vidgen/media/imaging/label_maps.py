@@ -9,7 +9,7 @@ from vidgen.media.imaging.areas import flat_share
 from vidgen.media.imaging.bars import within_bars
 
 MIN_FLAT_SHARE = 0.75
-"""Share of the pixels of a label map that equal their neighbor."""
+"""Share of the pixels of a label map that equal their neighbor, in rows and in columns."""
 FLAT_LEVELS = 6
 """Greatest difference in a square of 3x3 pixels inside a region."""
 
@@ -28,15 +28,19 @@ def is_label_map(pixels: np.ndarray, *, any_count: bool = False) -> bool:
         any_count: also accept a mask of two values and a map of many objects, where a name or a layout suggests a map.
     """
     inside = pixels[within_bars(pixels.max(axis=2))] if pixels.ndim == 3 else pixels
-    if min(inside.shape[:2]) < 2 or flat_share(inside[:: max(1, len(inside) // _SAMPLED_ROWS)]) <= MIN_FLAT_SHARE:
+    if min(inside.shape[:2]) < 2 or min(flat_share(_some_rows(one)) for one in (inside, inside.swapaxes(0, 1))) <= MIN_FLAT_SHARE:
         return False
     if any_count:
         return pixels.ndim == 2 or not is_shaded(pixels)
     return _has_few_classes(pixels)
 
 
+def _some_rows(pixels: np.ndarray) -> np.ndarray:
+    return pixels[:: max(1, len(pixels) // _SAMPLED_ROWS)]
+
+
 def _has_few_classes(pixels: np.ndarray) -> bool:
-    rows = pixels[:: max(1, len(pixels) // _SAMPLED_ROWS)].astype(np.int64)
+    rows = _some_rows(pixels).astype(np.int64)
     codes = rows if rows.ndim == 2 else rows @ np.array([1 << 16, 1 << 8, 1])
     _, counts = np.unique(codes[:, 1:][codes[:, 1:] == codes[:, :-1]], return_counts=True)
     num_classes = np.count_nonzero(counts >= _MIN_CLASS_SHARE * codes.size)

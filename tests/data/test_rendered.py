@@ -9,10 +9,10 @@ import pytest
 
 import vidgen
 from flow.files import read_flow
+from tests.app.functions import train_flow
 from vidgen.app import cli
 from vidgen.app.commands import data
 from vidgen.app.commands.drive import drive
-from vidgen.app.commands.flow import train as train_flow
 from vidgen.data.rendered.pairs import Hood, Pair
 from vidgen.data.rendered.shots import GeneratedShot
 from vidgen.data.street import Street

@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 import torch
 
-from vidgen.app.commands import evaluate
+from tests.app import functions
 from vidgen.errors import ConfigError, InputError
 from vidgen.evaluation.metrics.classes import Classifier, cross_validated_accuracy, inception_score, mean_difference
 from vidgen.media.images import write_png
@@ -46,8 +46,8 @@ def folders(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.mark.long
 def test_images_are_recognized_by_a_classifier_of_real_ones(folders: Path) -> None:
-    right = evaluate.classes(folders / "right", real=folders / "real")
-    wrong = evaluate.classes(folders / "wrong", real=folders / "real")
+    right = functions.class_scores(folders / "right", real=folders / "real")
+    wrong = functions.class_scores(folders / "wrong", real=folders / "real")
     assert right["accuracy_of_real"] > 0.9
     assert right["accuracy"] > 0.8
     assert wrong["accuracy"] < 0.2
@@ -61,12 +61,12 @@ def test_images_are_recognized_by_a_classifier_of_real_ones(folders: Path) -> No
 def test_classes_without_real_images_are_named(folders: Path, tmp_path: Path) -> None:
     write_png(tmp_path / "dots" / "1.png", _image("discs", 1))
     with pytest.raises(InputError, match="no real images of 'dots'; there are discs, stripes"):
-        evaluate.classes(tmp_path, real=folders / "real")
+        functions.class_scores(tmp_path, real=folders / "real")
     write_png(tmp_path / "loose" / "1.png", _image("discs", 1))
     with pytest.raises(InputError, match="is not in the folder of a class"):
-        evaluate.classes(tmp_path / "loose", real=folders / "real")
+        functions.class_scores(tmp_path / "loose", real=folders / "real")
     with pytest.raises(ConfigError, match="not used here"):
-        evaluate.classes(folders / "right", real=folders / "real", weights=["lpips=nothing.pth"])
+        functions.class_scores(folders / "right", real=folders / "real", weights=["lpips=nothing.pth"])
 
 
 def test_the_inception_score_is_between_one_and_the_number_of_classes() -> None:

@@ -506,7 +506,7 @@ def test_translation_on_a_prepared_graph_loads_no_torch_and_gives_its_frames(eng
 
 
 def test_doctor_names_the_backends_and_what_they_were_found_to_give(prepared: Path) -> None:
-    from vidgen.app.commands.doctor import doctor
+    from tests.app.functions import doctor
 
     Model.load(prepared, backend=ENGINES[0])  # type: ignore[arg-type]
     said = doctor()["backends"]

@@ -11,7 +11,7 @@ import torch
 
 from flow.engines import SHIPPED_WEIGHTS, load_network
 from flow.network import FlowNetwork
-from vidgen.app.commands.flow import estimate
+from tests.app.functions import estimate_flow as estimate
 from vidgen.errors import CheckpointError, ConfigError
 from vidgen.inference.backends import choice
 from vidgen.inference.backends.graphs import engine_version

@@ -12,11 +12,12 @@ import numpy as np
 import pytest
 from click.testing import CliRunner
 
+from tests.app.functions import retry
 from vidgen.app import cli
 from vidgen.app.cli.options import command_for
 from vidgen.app.cli.table import HEADINGS, Row, Table
 from vidgen.app.commands.condition import Condition
-from vidgen.app.commands.jobs import retry, status
+from vidgen.app.commands.jobs import status
 from vidgen.app.jobs import ledger
 from vidgen.app.jobs.driver import run
 from vidgen.errors import ConfigError, InputError, OutputExistsError, PartialFailure

@@ -11,9 +11,9 @@ import numpy as np
 import pytest
 import skimage.data
 
+from tests.app.functions import compare
+from tests.app.functions import estimate_flow as estimate
 from vidgen.app.cli import main
-from vidgen.app.commands.compare import compare
-from vidgen.app.commands.flow import estimate
 from vidgen.app.pages.players import embed
 from vidgen.errors import ConfigError, InputError, OutputError
 from vidgen.media.frames import open_sink, open_source

@@ -11,6 +11,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from tests.app import functions
 from tests.labeling.test_painted_frames import LENGTH, scene
 from tests.media_clips import write_clip
 from vidgen.app import cli
@@ -33,7 +34,7 @@ def test_the_demo_films_a_clip_anew_from_one_painted_frame(tmp_path: Path, monke
     monkeypatch.setattr(demo, "CROP", (64, 32))
     monkeypatch.setattr(demo, "EDITS", {"car.mp4": ("moved", {"moves": ["ball:6,0"], "paints": ["ball:5,5,3"]})})
     out = tmp_path / "demo"
-    demo.demo(out, minutes=0.02)
+    functions.demo(out, minutes=0.02)
     assert "moved" in (out / "index.html").read_text()
     assert {entry.name for entry in out.iterdir() if not entry.name.startswith(".")} <= demo.WRITTEN | {"3.png"}
     assert open_source(out / "car.mp4").count() == LENGTH
@@ -85,7 +86,7 @@ def test_the_demo_leaves_one_page_whose_videos_show_the_same_frame(tmp_path: Pat
     monkeypatch.setattr(demo_street, "HEIGHT", 64)
     monkeypatch.setattr(demo_street, "WIDTH", 128)
     out = tmp_path / "demo"
-    result = demo.demo(out, minutes=0.02, street=True)
+    result = functions.demo(out, minutes=0.02, street=True)
     page = (out / "index.html").read_text()
     videos = re.findall(r'<video src="data:video/mp4;base64,([^"]+)"[^>]*aria-label="([^"]*)"', page)
     names = [name for _, name in videos]
@@ -100,7 +101,7 @@ def test_the_demo_leaves_one_page_whose_videos_show_the_same_frame(tmp_path: Pat
     assert (out / "preview.png").stat().st_size > 1000
     assert {entry.name for entry in out.iterdir()} == demo_street.WRITTEN - {"result.json"}
     with pytest.raises(OutputExistsError, match="demo: contains an earlier demo"):
-        demo.demo(out, minutes=0.02)
+        functions.demo(out, minutes=0.02)
     (out / "thesis.tex").touch()
     with pytest.raises(OutputError, match=r"contains other files, such as thesis\.tex"):
-        demo.demo(out, minutes=0.02, overwrite=True)
+        functions.demo(out, minutes=0.02, overwrite=True)

@@ -5,9 +5,9 @@ from contextlib import chdir
 
 import pytest
 
+from tests.app.functions import retry
 from tests.media_clips import smooth_frames, write_clip
 from vidgen.app.cli import main
-from vidgen.app.commands.jobs import retry
 from vidgen.errors import InputError
 
 

@@ -26,6 +26,7 @@ import pytest
 from PIL import Image
 
 from tests import chromium
+from tests.app import functions
 from tests.conftest import REPOSITORY
 from tests.exporting import CASES, write_model
 from vidgen.app.commands import live as command
@@ -50,7 +51,7 @@ EDGES = ({"kind": "pix2pix", "generator": CASES["pix2pix, ResNet"][0]["generator
 
 def live(model: Path, source: str, **options: Any) -> dict[str, Any]:
     """On torch, which needs no exported graph."""
-    return command.live(model, source, backend="torch", **options)
+    return functions.live(model, source, backend="torch", **options)
 
 
 @pytest.fixture(scope="module")

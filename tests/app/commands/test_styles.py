@@ -9,9 +9,9 @@ import pytest
 import torch
 
 from tests import tiny
+from tests.app.functions import styles
 from vidgen.app.commands import models
 from vidgen.app.commands.edit import edit_labels
-from vidgen.app.commands.styles import styles
 from vidgen.app.commands.translate import translate
 from vidgen.errors import ConfigError, InputError
 from vidgen.inference.model import Model

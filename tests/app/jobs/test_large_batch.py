@@ -9,11 +9,12 @@ from pathlib import Path
 
 import pytest
 
+from tests.app import functions
+from tests.app.functions import condition_each
 from tests.conftest import REPOSITORY
 from tools.stress.batches import SPOILERS, simulate, trial, write_clips
 from vidgen.app import cli
 from vidgen.app.commands import jobs
-from vidgen.app.commands.condition import condition_each
 from vidgen.app.jobs import ledger
 from vidgen.errors import ConfigError, InputError, OutputError, PartialFailure
 
@@ -50,7 +51,7 @@ def test_clips_spoiled_in_eight_ways_are_listed_and_stop_no_other(tmp_path: Path
         file.unlink()
         file.write_bytes(data)
     with pytest.raises(PartialFailure, match=r"1 of 24 inputs failed; first error: .*: the folder holds no images"):
-        jobs.retry(tmp_path / "out")
+        functions.retry(tmp_path / "out")
     status = jobs.status(tmp_path / "out")
     assert (status["done"], status["failed"]) == (23, 1)
     assert cli.main(["-q", "jobs", "status", str(tmp_path / "out")]) == 3
@@ -117,7 +118,7 @@ def test_folders_without_a_batch_and_options_of_another_engine_are_refused(tmp_p
         jobs.status(tmp_path)
     (tmp_path / ledger.NAME).write_text('{"job": "x", "command": "fly", "clips": 1, "arguments": {}, "shard": null}\n')
     with pytest.raises(InputError, match="written by the command 'fly', which is unknown in this version"):
-        jobs.retry(tmp_path)
+        functions.retry(tmp_path)
     listed = write_clips(tmp_path, 2)
     for options, words in (
         ({"address": "auto"}, "`address` auto: is for clusters"),

@@ -12,8 +12,8 @@ import pytest
 import skimage.data
 import skimage.io
 
+from tests.app.functions import compare
 from tests.chromium import Browser, browser
-from vidgen.app.commands.compare import compare
 from vidgen.app.commands.report import report
 from vidgen.evaluation.measure import evaluate
 from vidgen.media.frames import open_sink

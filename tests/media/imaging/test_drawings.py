@@ -12,8 +12,8 @@ import numpy as np
 import pytest
 from skimage import feature
 
+from tests.app import functions
 from tests.media_clips import smooth_frames, write_clip
-from vidgen.app.commands import condition as command
 from vidgen.errors import ConfigError, InputError
 from vidgen.labeling.conditions import ConditionSettings, open_condition
 from vidgen.media.frames import open_source
@@ -264,7 +264,7 @@ def clip(tmp_path: Path) -> Path:
 
 @pytest.mark.parametrize("kind", ["edges", "lines", "distance"])
 def test_any_video_becomes_a_condition_video(clip: Path, tmp_path: Path, kind: Any) -> None:
-    result = command.condition(str(clip), str(tmp_path / "out"), to=kind, low=10, high=30)
+    result = functions.condition(str(clip), str(tmp_path / "out"), to=kind, low=10, high=30)
     frames = open_source(tmp_path / "out").read(0, 4)
     assert result["frames"] == 4
     assert frames[0].pixels.shape == (240, 160, 3)
@@ -279,7 +279,7 @@ def test_poses_are_drawn_frame_by_frame_and_empty_frames_are_listed(
     for index in range(4):
         (points / f"{index}.json").write_text(json.dumps(openpose() if index == 2 else openpose(standing(3 * index))))
     with caplog.at_level(logging.WARNING):
-        result = command.condition(str(clip), str(tmp_path / "out"), to="pose", points=str(points))
+        result = functions.condition(str(clip), str(tmp_path / "out"), to="pose", points=str(points))
     frames = open_source(tmp_path / "out").read(0, 4)
     assert [bool(frame.pixels.any()) for frame in frames] == [True, True, False, True]
     assert result["empty_frames"] == [2]
@@ -294,13 +294,13 @@ def test_saved_points_are_read_back_and_draw_the_same(clip: Path, tmp_path: Path
     for index in range(4):
         (points / f"{index}.json").write_text(json.dumps(openpose(standing(3 * index)) if index else openpose()))
     saved = tmp_path / "saved"
-    command.condition(str(clip), str(tmp_path / "one"), to="pose", points=str(points), save_points=str(saved), steady=True)
+    functions.condition(str(clip), str(tmp_path / "one"), to="pose", points=str(points), save_points=str(saved), steady=True)
     assert sorted(path.name for path in saved.glob("*_keypoints.json")) == [f"0000{index}_keypoints.json" for index in range(4)]
-    command.condition(str(clip), str(tmp_path / "two"), to="pose", points=str(saved))
+    functions.condition(str(clip), str(tmp_path / "two"), to="pose", points=str(saved))
     for one, two in zip(*(open_source(tmp_path / name) for name in ("one", "two")), strict=True):
         assert (one.pixels == two.pixels).all()
     with pytest.raises(ConfigError, match="does not use keypoints"):
-        command.condition(str(clip), str(tmp_path / "three"), to="edges", save_points=str(saved))
+        functions.condition(str(clip), str(tmp_path / "three"), to="edges", save_points=str(saved))
 
 
 def test_all_channels_of_a_face_its_parts_and_frames_are_cropped_alike(clip: Path, tmp_path: Path) -> None:
@@ -310,7 +310,7 @@ def test_all_channels_of_a_face_its_parts_and_frames_are_cropped_alike(clip: Pat
         np.savetxt(points / f"{index}.txt", landmarks(48), delimiter=",")
     options: dict[str, Any] = {"all_channels": True, "crop": True}
     parts, frames = str(tmp_path / "parts.mkv"), str(tmp_path / "frames")
-    result = command.condition(
+    result = functions.condition(
         str(clip), str(tmp_path / "face"), to="face", points=str(points), part_labels=parts, frames=frames, **options
     )
     assert len(result["output"]) == 5
@@ -321,11 +321,11 @@ def test_all_channels_of_a_face_its_parts_and_frames_are_cropped_alike(clip: Pat
 
 def test_options_that_do_not_fit_are_refused(clip: Path, tmp_path: Path) -> None:
     with pytest.raises(InputError, match="pose: needs keypoints, but none were given"):
-        command.condition(str(clip), str(tmp_path / "out"), to="pose")
+        functions.condition(str(clip), str(tmp_path / "out"), to="pose")
     with pytest.raises(InputError, match="edges: is drawn from the images"):
         open_condition(open_source(clip), ConditionSettings("edges"), points=tmp_path)
     with pytest.raises(ConfigError, match="only available for faces"):
-        command.condition(str(clip), str(tmp_path / "out"), to="edges", part_labels="x.mkv")
+        functions.condition(str(clip), str(tmp_path / "out"), to="edges", part_labels="x.mkv")
     (tmp_path / "one.json").write_text(json.dumps(openpose()))
     with pytest.raises(InputError, match=r"points of 1 frames, but .* has 4 frames"):
-        command.condition(str(clip), str(tmp_path / "out"), to="pose", points=str(tmp_path / "one.json"))
+        functions.condition(str(clip), str(tmp_path / "out"), to="pose", points=str(tmp_path / "one.json"))

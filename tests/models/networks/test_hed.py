@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 import torch
 
-from vidgen.app.commands.condition import condition
+from tests.app.functions import condition
 from vidgen.errors import CheckpointError, InputError
 from vidgen.media.images import read_image, write_png
 from vidgen.models.networks.hed import HolisticallyNestedEdges

@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 import pytest
 
-from vidgen.app.commands import evaluate
+from tests.app import functions
 from vidgen.app.commands.translate import translate
 from vidgen.media.images import read_image, write_png
 from vidgen.training.train import train
@@ -74,5 +74,5 @@ def test_shapes_take_the_color_of_their_class_within_their_sketch(tmp_path: Path
     assert difference < 0.8 * np.abs(mean - real).mean()
     assert difference < 0.8 * np.abs(drawn - real).mean()
     assert pictures.std() / 255 > 0.05
-    scores = evaluate.classes(tmp_path / "generated", real=held_out / "photos")
+    scores = functions.class_scores(tmp_path / "generated", real=held_out / "photos")
     assert scores["accuracy"] > 0.6  # a third by chance

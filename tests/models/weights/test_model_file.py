@@ -13,7 +13,8 @@ import torch
 
 import vidgen
 from tests import tiny
-from vidgen.app.commands.models import info, slim
+from tests.app.functions import slim
+from vidgen.app.commands.models import info
 from vidgen.errors import CheckpointError, ConfigError
 from vidgen.inference.model import Model
 from vidgen.media.labels import LabelTable

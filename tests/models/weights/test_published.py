@@ -11,6 +11,7 @@ import torch
 from torch import Tensor
 
 import vidgen
+from tests.app import functions
 from vidgen.app.commands import models
 from vidgen.errors import CheckpointError, ConfigError, OutputError
 from vidgen.inference.style_choice import choose_style
@@ -39,7 +40,7 @@ def _save(folder: Path, **states: dict[str, Tensor]) -> list[str]:
 
 def _import(tmp_path: Path, files: list[str], system: str = "vid2vid", **options: object) -> Path:
     output = tmp_path / "imported.safetensors"
-    models.import_weights(files, system, output, overwrite=True, **options)  # type: ignore[arg-type]
+    functions.import_weights(files, system, output, overwrite=True, **options)  # type: ignore[arg-type]
     return output
 
 
@@ -182,10 +183,10 @@ def test_keys_that_do_not_fit_are_refused_by_name(parity_root: Path, tmp_path: P
 def test_a_role_can_be_stated_and_an_output_is_not_overwritten(parity_root: Path, tmp_path: Path) -> None:
     weights, _ = _parity(parity_root / "vid2vid_composite.npz")
     torch.save(weights, tmp_path / "street.pth")
-    told = models.import_weights([f"G0={tmp_path / 'street.pth'}"], "vid2vid", tmp_path / "w.safetensors", label_table="7")
+    told = functions.import_weights([f"G0={tmp_path / 'street.pth'}"], "vid2vid", tmp_path / "w.safetensors", label_table="7")
     assert told["parameters"] > told["generator_parameters"] > 0
     with pytest.raises(OutputError, match="exists already"):
-        models.import_weights([f"G0={tmp_path / 'street.pth'}"], "vid2vid", tmp_path / "w.safetensors", label_table="7")
+        functions.import_weights([f"G0={tmp_path / 'street.pth'}"], "vid2vid", tmp_path / "w.safetensors", label_table="7")
 
 
 @pytest.mark.parametrize("name", ["pix2pixhd_global", "pix2pixhd_local"])

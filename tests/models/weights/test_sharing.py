@@ -10,10 +10,10 @@ import pytest
 import torch
 
 import vidgen
+from tests.app.functions import slim
 from tests.exporting import CASES, write_model
 from vidgen import nn
 from vidgen.app.commands.export import export
-from vidgen.app.commands.models import slim
 from vidgen.errors import ConfigError
 from vidgen.models.scene import footage
 from vidgen.models.weights.checkpoints import shipped

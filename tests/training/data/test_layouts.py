@@ -11,8 +11,9 @@ import numpy as np
 import pytest
 from PIL import Image
 
+from tests.app.functions import import_data
 from vidgen.app import cli
-from vidgen.app.commands.data import ImportData, import_data
+from vidgen.app.commands.data import ImportData
 from vidgen.errors import InputError, OutputError
 from vidgen.media import images, labels
 from vidgen.media.frames import open_sink

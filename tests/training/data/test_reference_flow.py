@@ -13,7 +13,7 @@ from torch import Tensor
 from flow.engines import SHIPPED_WEIGHTS, describe, estimate
 from flow.files import write_flow
 from tests import tiny
-from vidgen.app.commands import flow as flow_command
+from tests.app import functions
 from vidgen.errors import ConfigError, InputError, OutputError
 from vidgen.evaluation.metrics import motion
 from vidgen.media.images import write_png
@@ -64,7 +64,7 @@ def root(tmp_path: Path) -> Path:
 @pytest.fixture
 def files(root: Path, tmp_path: Path) -> Path:
     for sequence in sorted((root / "images").iterdir()):
-        flow_command.estimate(sequence, out=tmp_path / "flow" / sequence.name)
+        functions.estimate_flow(sequence, out=tmp_path / "flow" / sequence.name)
     return tmp_path / "flow"
 
 

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from pathlib import Path
 from typing import Annotated, Any
 
 from pydantic import Field
 
-from vidgen.app.commands.functions import call
 from vidgen.app.commands.inputs import named_input
 from vidgen.app.pages.comparison import View, align, notes_on_rates, open_named, write_page, write_video
 from vidgen.errors import ConfigError
@@ -91,8 +89,3 @@ class Compare(Task):
             write_video(sources, self.out, self.view, self.height or lowest, self.quality, claim)
         frames = min(source.num_frames for source in sources.values())
         return {"output": self.out, "shows": list(sources), "frames": frames, "notes": notes}
-
-
-def compare(inputs: Sequence[str], out: str | Path, **options: Any) -> dict[str, Any]:
-    """Compare several videos of the same scene; `options` are those of `Compare`."""
-    return call(Compare, inputs=inputs, out=out, **options)

@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal
 from pydantic import Field
 
 import vidgen
-from vidgen.app.commands.functions import call
 from vidgen.errors import ConfigError
 from vidgen.system import durable, progress
 from vidgen.system.tasks import (
@@ -182,16 +181,6 @@ class Condition(Cut, ClipTask):
             details["deviation_as_found"] = round(steady.found_deviation, 2)
         durable.write_json(sidecar_path(self.out), details)
         return {"output": self.out if len(names) == 1 else list(names), **details}
-
-
-def condition_each(inputs: Sequence[str], out: str, **options: Any) -> dict[str, Any]:
-    """Draw the conditions of one or many clips; `options` are those of `Condition`."""
-    return call(Condition, clips=inputs, out=out, **options)
-
-
-def condition(clip: str, out: str, **options: Any) -> dict[str, Any]:
-    """Draw the condition of a clip; as `condition_each`."""
-    return condition_each([clip], out, **options)
 
 
 def _points_place(folder: str) -> durable.Output:

@@ -316,8 +316,3 @@ class ImportData(Task):
         found = layouts.read_layout(self.name, self.folder)
         parts = layouts.write_layout(found, self.out, copy=self.copy_, overwrite=self.overwrite)
         return {"data": str(self.out), "files": "copies" if self.copy_ else "links", "parts": parts}
-
-
-def import_data(kind: str, folder: Path, out: Path, *, copy: bool = False) -> dict[str, Any]:
-    """See `ImportData`."""
-    return call(ImportData, name=kind, folder=folder, out=out, copy=copy)

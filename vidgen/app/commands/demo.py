@@ -13,7 +13,6 @@ from typing import Annotated, Any
 import numpy as np
 
 import vidgen
-from vidgen.app.commands.functions import call
 from vidgen.app.pages import players, templates
 from vidgen.errors import OutputError, OutputExistsError, printable
 from vidgen.media.frames import open_source
@@ -136,15 +135,6 @@ class Demo(Task):
 def asset(name: str) -> bytes:
     """An included file for the demo."""
     return files("vidgen.data").joinpath("drive", name).read_bytes()
-
-
-def demo(out: Path | str = Path("demo"), *, minutes: float = 4.0, **options: Any) -> dict[str, Any]:
-    """The demo that trains; see `Demo`.
-
-    Args:
-        minutes: training time; the schedule is scaled to fit.
-    """
-    return call(Demo, out=out, time_limit=60 * minutes, **options)
 
 
 def check_place(out: Path, overwrite: bool) -> None:

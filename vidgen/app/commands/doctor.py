@@ -5,7 +5,6 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Annotated, Any
 
-from vidgen.app.commands.functions import call
 from vidgen.system import durable
 from vidgen.system.tasks import Argument, Task, Unused
 
@@ -44,8 +43,3 @@ class Doctor(Task):
             from vidgen.training.health import enforce
 
             enforce(result)
-
-
-def doctor(folder: Path = Path()) -> dict[str, Any]:
-    """See `Doctor`."""
-    return call(Doctor, folder=folder)

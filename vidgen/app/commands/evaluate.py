@@ -428,7 +428,7 @@ def run(output: str, **options: Any) -> Report:
     """Measure a video; `options` are those of `Evaluate`."""
     from vidgen.app.jobs import driver
 
-    report: Report = driver.run(Evaluate(clips=[output], **options))
+    report: Report = driver.run(Evaluate(clips=(output,), **options))
     return report
 
 
@@ -461,11 +461,3 @@ class ClassScores(Task):
         if other is not None:
             raise ConfigError(f"`pretrained` {other}: not used here; expected inception or efficientnet_lite0")
         return evaluate_classes(self.generated, self.real, files)
-
-
-def classes(generated: Path, *, real: Path, weights: Sequence[str] = ()) -> dict[str, Any]:
-    """Measure folders of generated images of classes; see `ClassScores`."""
-    from vidgen.app.jobs import driver
-
-    result: dict[str, Any] = driver.run(ClassScores(generated=generated, real=real, pretrained=weights))
-    return result

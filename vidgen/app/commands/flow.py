@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 from pydantic import Field
 
-from vidgen.app.commands.functions import call
 from vidgen.errors import ConfigError, InputError, printable
 from vidgen.system import durable, progress
 from vidgen.system.tasks import Argument, Backend, Count, Option, Overwrite, Source, Task, Unused
@@ -360,36 +359,3 @@ class Train(Task):
             return train_supervised(self.out, config, textures=worn, known_pairs=made, **options)
         clip = torch.stack([torch.from_numpy(frame.pixels).permute(2, 0, 1) for frame in open_source(self.video)])
         return fine_tune(self.out, config, clip, **options)
-
-
-# Functions for these commands.
-
-
-def estimate(first: str | Path, second: str | Path | None = None, **options: Any) -> dict[str, Any]:
-    """See `Estimate`."""
-    return call(Estimate, first=first, second=second, **options)
-
-
-def evaluate(folder: str | Path, *, engine: str = "dis", **options: Any) -> dict[str, Any]:
-    """Measure one engine; see `Eval`."""
-    result: dict[str, Any] = call(Eval, folder=folder, engine=engine, **options)[engine]
-    return result
-
-
-def train(folder: str | Path, **options: Any) -> dict[str, Any]:
-    """See `Train`; `options` may also be fields of `flow.train.TrainConfig`.
-
-    Raises:
-        InputError: an option is unknown.
-    """
-    from dataclasses import fields
-
-    from flow.train import TrainConfig
-
-    own = {name: value for name, value in options.items() if name in Train.options()}
-    further = {name: value for name, value in options.items() if name not in own}
-    known = [field.name for field in fields(TrainConfig)]
-    unknown = next((name for name in further if name not in known), None)
-    if unknown is not None:
-        raise InputError(f"{unknown}: not a setting of flow training; known are {', '.join(known)}")
-    return Train(out=folder, **own).train(**further)

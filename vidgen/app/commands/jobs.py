@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Annotated, Any, ClassVar, Literal
 
 from vidgen.app.commands.answers import summarize
-from vidgen.app.commands.functions import call
 from vidgen.app.jobs.status import latest_starts, status
 from vidgen.errors import InputError, PartialFailure, printable
 from vidgen.system import durable
@@ -111,8 +110,3 @@ def enforce(result: Mapping[str, Any]) -> None:
     """
     if result["failed"] or result["left"]:
         raise PartialFailure(f"{result['failed']} of {result['clips']} clips failed, {result['left']} remain")
-
-
-def retry(folder: Path, **options: Any) -> dict[str, Any]:
-    """Rerun the last batch of an output folder for unfinished clips; see `Retry`."""
-    return call(Retry, folder=folder, **options)

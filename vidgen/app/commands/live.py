@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 from pydantic import Field
 
-from vidgen.app.commands.functions import call
 from vidgen.app.commands.inputs import load_model
 from vidgen.app.commands.translate import input_table
 from vidgen.errors import ConfigError, InputError
@@ -211,11 +210,6 @@ class Live(Compute):
         if loaded.condition.edges is not None:
             raise ConfigError(f"`to` {self.to}: not needed, since {self.model} detects edges itself")
         return StreamDrawer(ConditionSettings(self.to), self.weights)
-
-
-def live(model: Path, source: str, **options: Any) -> dict[str, Any]:
-    """See `Live`; `options` are its own."""
-    return call(Live, model=model, source=source, **options)
 
 
 def _once_viewed(frames: Iterator[LiveFrame], page: LivePage, stopping: threading.Event) -> Iterator[LiveFrame]:

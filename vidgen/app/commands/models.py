@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import pydantic
 
-from vidgen.app.commands.functions import call
 from vidgen.errors import ConfigError
 from vidgen.inference.description import info
 from vidgen.system import durable
@@ -151,16 +150,6 @@ class Info(Task):
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Read and describe it."""
         return info(self.file)
-
-
-def import_weights(files: Sequence[str], system: str, output: Path, **options: Any) -> dict[str, Any]:
-    """See `ImportModel`."""
-    return call(ImportModel, files=files, from_=system, out=output, **options)
-
-
-def slim(model: Path, output: Path, *, overwrite: bool = False, with_frames: bool = False) -> dict[str, Any]:
-    """See `SlimModel`."""
-    return call(SlimModel, model=model, out=output, overwrite=overwrite, with_frames=with_frames)
 
 
 def _centers(file: str) -> dict[int, np.ndarray]:

@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Literal
 
-from vidgen.app.commands.functions import call
 from vidgen.errors import ConfigError
 from vidgen.system import durable, progress
 from vidgen.system.tasks import Argument, Compute, Count, Option, Overwrite, Seed
@@ -57,11 +56,6 @@ class StylesOfClasses(Compute):
             for label, centers in found.centers.items()
         }
         return {"output": str(self.out), "channels": found.num_channels, "classes": counts}
-
-
-def styles(model: Path, data: Path, output: Path, **options: Any) -> dict[str, Any]:
-    """See `StylesOfClasses`."""
-    return call(StylesOfClasses, model=model, data=data, out=output, **options)
 
 
 def _objects(loaded: Model, data: Path) -> Iterator[ObjectFeatures]:

@@ -30,9 +30,7 @@ def is_label_map(pixels: np.ndarray, *, any_count: bool = False) -> bool:
     inside = pixels[within_bars(pixels.max(axis=2))] if pixels.ndim == 3 else pixels
     if min(inside.shape[:2]) < 2 or min(flat_share(_some_rows(one)) for one in (inside, inside.swapaxes(0, 1))) <= MIN_FLAT_SHARE:
         return False
-    if any_count:
-        return pixels.ndim == 2 or not is_shaded(pixels)
-    return _has_few_classes(pixels)
+    return (any_count or _has_few_classes(pixels)) and (pixels.ndim == 2 or not is_shaded(pixels))
 
 
 def _some_rows(pixels: np.ndarray) -> np.ndarray:

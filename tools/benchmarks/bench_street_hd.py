@@ -213,11 +213,11 @@ def drawn_vehicles(model: vidgen.Model, labels: np.ndarray, fps: float) -> Itera
         video_of(model, labels, fps)
     left, top, right, bottom = CROP
     for scene in scenes:
-        cast, ids, vehicles = scene.cast, torch.zeros(labels.shape[1:], dtype=torch.int32), {}
+        confirmed, ids, vehicles = scene.confirmed, torch.zeros(labels.shape[1:], dtype=torch.int32), {}
         x, y = grids.positions(ids, len(ids) / ids.shape[1])
         angles, drops = grids.onto_cylinder(x, y - scene.sight.camera.horizon[0])
-        is_drawn = cast.is_drawn[0, :, 0] * families_of(cast.kind)[0, :, Family.VEHICLE] > 0
-        objects = objects_of(cast, scene.chances.view(-1, 3)[:, :2])
+        is_drawn = confirmed.is_drawn[0, :, 0] * families_of(confirmed.kind)[0, :, Family.VEHICLE] > 0
+        objects = objects_of(confirmed, scene.chances.view(-1, 3)[:, :2])
         with torch.inference_mode(), model.runtime.autocast():
             distances = model.translator.network.foreground.places(objects, torch.zeros(len(objects.style), 1, *CROP_SIZE)).distance
         for row in reversed(is_drawn.nonzero()[:, 0].tolist()):
@@ -226,7 +226,7 @@ def drawn_vehicles(model: vidgen.Model, labels: np.ndarray, fps: float) -> Itera
             down = ((drops - drop) / height - top) / (bottom - top)
             grid = 2 * torch.stack([across.expand_as(down), down], dim=-1) - 1
             ids[F.grid_sample(distances[None, None, row], grid[None], align_corners=False)[0, 0] > 0] = 1 + row
-            look = int(cast.identity[0, row]), int(objects.style[row])
+            look = int(confirmed.identity[0, row]), int(objects.style[row])
             vehicles[1 + row] = float(objects.view[row] + angle), look
         yield ids.numpy(), vehicles
 

@@ -9,7 +9,6 @@ from vidgen.models.kernels import choice
 from vidgen.models.vid2vid.generators.street_hd import (
     background,
     camera,
-    cast,
     catalog,
     decoder,
     fast,
@@ -18,14 +17,15 @@ from vidgen.models.vid2vid.generators.street_hd import (
     layers,
     outlines,
     places,
+    track_management,
     tracks,
     walls,
 )
 from vidgen.models.vid2vid.generators.street_hd.camera import Camera
-from vidgen.models.vid2vid.generators.street_hd.cast import Cast
 from vidgen.models.vid2vid.generators.street_hd.catalog import CAMERA_HEIGHT_M, FOCAL_LENGTH, KIND_NAMES, KINDS, Surface
 from vidgen.models.vid2vid.generators.street_hd.geometry import Geometry
 from vidgen.models.vid2vid.generators.street_hd.textures import Places, Textures, as_bytes
+from vidgen.models.vid2vid.generators.street_hd.track_management import ConfirmedTracks
 from vidgen.models.vid2vid.generators.street_hd.tracks import Tracks
 
 ROWS, COLUMNS = 32, 128
@@ -140,9 +140,14 @@ def followed(*frames, is_labeled=True):
 
 
 def casts(frames, look_ahead):
-    every, chosen = list(followed(*frames)), [Cast.of_table(torch.zeros(1, tracks.NUM_TRACKS, cast.NUM_FIELDS))]
+    every, chosen = (
+        list(followed(*frames)),
+        [ConfirmedTracks.of_table(torch.zeros(1, tracks.NUM_TRACKS, track_management.NUM_FIELDS))],
+    )
     for time in range(len(frames)):
-        chosen.append(cast.choose(every[time : time + 1 + look_ahead], chosen[-1], torch.tensor([time == 0]), look_ahead, 0.05))
+        chosen.append(
+            track_management.choose(every[time : time + 1 + look_ahead], chosen[-1], torch.tensor([time == 0]), look_ahead, 0.05)
+        )
     return chosen[1:]
 
 
@@ -234,7 +239,7 @@ def test_later_frames_calm_a_trembling_box():
 def test_a_paint_goes_to_the_vehicle_at_its_point():
     (found,) = casts([[("car", -0.3), ("car", 0.2), ("pedestrian", 0.2)]], look_ahead=0)
     brush = torch.tensor([[[0.5 + FOCAL_LENGTH * np.tan(0.2), 0.55, 0.9, 0.1, 0.1, 1], [0.5, 0.55, 0, 0, 1, 1]]]).float()
-    painted, is_hit = cast.painted(found, brush, moving().horizon, HEIGHT)
+    painted, is_hit = track_management.painted(found, brush, moving().horizon, HEIGHT)
     (row,) = painted.paint[0, :, 3].nonzero()[:, 0].tolist()
     assert is_hit.tolist() == [[True, False]]
     assert painted.paint[0, row].tolist() == pytest.approx([0.9, 0.1, 0.1, 1])

@@ -8,7 +8,7 @@ Read `network` first. It calls the other files in this order:
     walls        carries the places on houses, trees and fences along that motion
     ground       does the same for the road, and paints its markings and curbs
     tracks       follows objects from frame to frame
-    cast         decides which of them last, and are drawn
+    track_management decides which of them last, and are drawn
     background   looks the places up in `textures`, with the smooth `outlines` of the road and of trees
     foreground   finds the `places` on objects, which `layers` draws
     decoder      adds shading and soft edges, and predicts the occlusion mask

@@ -1,4 +1,4 @@
-"""The foreground branch: it gives each object of the cast a style and a paint, and finds the places on it. `layers` draws them."""
+"""The foreground branch: it gives each confirmed track a style and a paint, and finds the places on it. `layers` draws them."""
 
 from __future__ import annotations
 
@@ -10,7 +10,6 @@ from torch.nn import functional as F
 
 from vidgen.models.vid2vid.generators.street_hd import fast, grids
 from vidgen.models.vid2vid.generators.street_hd.camera import Camera
-from vidgen.models.vid2vid.generators.street_hd.cast import Cast
 from vidgen.models.vid2vid.generators.street_hd.catalog import (
     CROP,
     CROP_SIZE,
@@ -31,6 +30,7 @@ from vidgen.models.vid2vid.generators.street_hd.places import (
     shares_of_box,
     turn_of,
 )
+from vidgen.models.vid2vid.generators.street_hd.track_management import ConfirmedTracks
 
 _MAX_ANGLE = 1.2
 """Radians from the middle of the frame; no frame reaches further."""
@@ -55,21 +55,21 @@ class Foreground(nn.Module):
         self.places = PlaceNetwork()
         self.textures = object_textures()
 
-    def forward(self, cast: Cast, sight: Sight, chances: Tensor, size: tuple[int, int]) -> Sheet:
+    def forward(self, confirmed: ConfirmedTracks, sight: Sight, chances: Tensor, size: tuple[int, int]) -> Sheet:
         """Find the places on the objects of N frames of this (height, width).
 
         Args:
             chances: [NUM_IDENTITIES,2] in 0..1, the random numbers that choose the style and the paint of each identity.
         """
-        cast, horizon = _in_use(cast), sight.camera.horizon
-        objects = objects_of(cast, chances)
+        confirmed, horizon = _in_use(confirmed), sight.camera.horizon
+        objects = objects_of(confirmed, chances)
         grid = _grid_of_crops(objects.box, horizon, size[0] / size[1])
         (outline,) = _in_crops(sight.figures, grid)
         crops = fast.crops_of(self.places, objects, outline[:, None] * self.follows_outlines)
 
         # An object is whole, except where the network sees scenery that is nearer.
         is_scenery, log_disparity = _in_crops(sight.occluders, grid)
-        is_nearer = log_disparity - cast.disparity.clamp(min=1e-6).log().view(-1, 1, 1)
+        is_nearer = log_disparity - confirmed.disparity.clamp(min=1e-6).log().view(-1, 1, 1)
         is_hidden = torch.minimum(is_scenery - 0.5, is_nearer * _GATE_CELLS)
         is_thin = of_kinds(objects.style, [kind.is_thin for kind in KINDS])[:, None, None]
         distance = torch.minimum(crops.distance + _THICKENING_CELLS * is_thin, -_GATE_CELLS * is_hidden)
@@ -83,38 +83,38 @@ class Foreground(nn.Module):
         step_down = F.pad(crops.down.diff(dim=1), (0, 0, 1, 0)).abs() / cells_px[:, 1, None, None]
         maps = torch.stack([*crops, step_across, step_down]).flatten(1, 2)[None]
         cell_px = (cells_px[:, 0] * cells_px[:, 1]).sqrt()
-        return Sheet(objects, cast.is_drawn.flatten(), maps, cell_px, horizon, _motions(cast, sight.camera).flatten(0, 1))
+        return Sheet(objects, confirmed.is_drawn.flatten(), maps, cell_px, horizon, _motions(confirmed, sight.camera).flatten(0, 1))
 
 
-def objects_of(cast: Cast, chances: Tensor) -> Objects:
+def objects_of(confirmed: ConfirmedTracks, chances: Tensor) -> Objects:
     """Give each object of a batch its style and its paint; the arguments are those of `Foreground.forward`."""
-    cast = Cast(*(field.flatten(0, 1) for field in cast))
-    of_style, of_paint = chances[cast.identity[:, 0].long()].unbind(1)
-    first, count = (cast.kind @ of_style.new_tensor([FIRST_STYLES, [kind.num_styles for kind in KINDS]]).T).unbind(1)
+    confirmed = ConfirmedTracks(*(field.flatten(0, 1) for field in confirmed))
+    of_style, of_paint = chances[confirmed.identity[:, 0].long()].unbind(1)
+    first, count = (confirmed.kind @ of_style.new_tensor([FIRST_STYLES, [kind.num_styles for kind in KINDS]]).T).unbind(1)
     usual = of_paint.new_tensor([PAINTS[name] for name in USUAL_PAINTS])[(len(USUAL_PAINTS) * of_paint).long()]
-    swing = ((cast.stride - _STRIDING[0]) / (_STRIDING[1] - _STRIDING[0])).clamp(0, 1)
-    phase = math.tau * (cast.phase + of_paint[:, None])
+    swing = ((confirmed.stride - _STRIDING[0]) / (_STRIDING[1] - _STRIDING[0])).clamp(0, 1)
+    phase = math.tau * (confirmed.phase + of_paint[:, None])
     return Objects(
         style=(first + count * of_style).long(),
-        view=torch.atan2(cast.view[:, 1], cast.view[:, 0]),
-        box=torch.cat([cast.box[:, :2], cast.box[:, 2:].exp()], dim=1),
-        paint=torch.lerp(usual, cast.paint[:, :3], cast.paint[:, 3:]),
+        view=torch.atan2(confirmed.view[:, 1], confirmed.view[:, 0]),
+        box=torch.cat([confirmed.box[:, :2], confirmed.box[:, 2:].exp()], dim=1),
+        paint=torch.lerp(usual, confirmed.paint[:, :3], confirmed.paint[:, 3:]),
         gait=swing * torch.cat([phase.cos(), phase.sin()], dim=1),
     )
 
 
-def _in_use(cast: Cast) -> Cast:
+def _in_use(confirmed: ConfirmedTracks) -> ConfirmedTracks:
     """Leave out the rows at the end that are not drawn. An exported graph has fixed shapes, and keeps them all."""
     if torch.compiler.is_compiling():
-        return cast
-    count = max(1, int(cast.is_drawn.sum(1).max()))
-    return Cast(*(field[:, :count] for field in cast))
+        return confirmed
+    count = max(1, int(confirmed.is_drawn.sum(1).max()))
+    return ConfirmedTracks(*(field[:, :count] for field in confirmed))
 
 
-def _motions(cast: Cast, camera: Camera) -> Tensor:
+def _motions(confirmed: ConfirmedTracks, camera: Camera) -> Tensor:
     """Return `Sheet.motions`, [N,K,4]: the flow that takes the part of each box within the frame to where it was."""
-    angle, drop, log_sides = cast.box.split([1, 1, 2], dim=2)
-    angle_before, drop_before, log_sides_before = cast.box_before.split([1, 1, 2], dim=2)
+    angle, drop, log_sides = confirmed.box.split([1, 1, 2], dim=2)
+    angle_before, drop_before, log_sides_before = confirmed.box_before.split([1, 1, 2], dim=2)
     width, height = log_sides.exp().split(1, dim=2)
     shrinking_across, shrinking_down = (log_sides_before - log_sides).exp().split(1, dim=2)
 

@@ -23,14 +23,14 @@ from vidgen.models.networks import noise
 from vidgen.models.networks.encoding import fold_time
 from vidgen.models.networks.warps import warp_bicubic
 from vidgen.models.translators.base import Networks
-from vidgen.models.vid2vid.generators.street_hd import cast, catalog, decoder, grids, losses, perception, steps, tracks
-from vidgen.models.vid2vid.generators.street_hd.cast import Cast
+from vidgen.models.vid2vid.generators.street_hd import catalog, decoder, grids, losses, perception, steps, track_management, tracks
 from vidgen.models.vid2vid.generators.street_hd.catalog import GLIMPSES, MISTAKES, PORTRAITS, SEQUENCES, SWATCH_VIEWS
 from vidgen.models.vid2vid.generators.street_hd.layers import BLOCK_PX
 from vidgen.models.vid2vid.generators.street_hd.network import Picture, StreetNetwork
 from vidgen.models.vid2vid.generators.street_hd.perception import Memory
 from vidgen.models.vid2vid.generators.street_hd.steps import Scene, StreetSteps
 from vidgen.models.vid2vid.generators.street_hd.textures import TEXELS, Textures, as_bytes
+from vidgen.models.vid2vid.generators.street_hd.track_management import ConfirmedTracks
 from vidgen.models.vid2vid.model import Vid2Vid
 from vidgen.models.vid2vid.recurrence import Carry, Drawing, FrameInputs
 from vidgen.models.vid2vid.settings import Config
@@ -94,7 +94,8 @@ class StreetHdModel(Vid2Vid):
     # -- drawing ------------------------------------------------------------------------------------------------------
 
     def first_memory(self, size: tuple[int, int]) -> dict[str, Tensor]:
-        both = torch.zeros(1, tracks.NUM_TRACKS, tracks.NUM_FIELDS + cast.NUM_FIELDS)  # the tracks, and the cast beside them
+        # The tracks lie beside the confirmed ones.
+        both = torch.zeros(1, tracks.NUM_TRACKS, tracks.NUM_FIELDS + track_management.NUM_FIELDS)
         return {**perception.first_memory(size), "tracks": both, "town": torch.zeros(1, 1)}
 
     def steps(self, look_ahead: int, fps: float) -> StreetSteps:
@@ -118,13 +119,13 @@ class StreetHdModel(Vid2Vid):
         if clean is not None:
             picture, extras = Picture(*(part.clone() for part in picture)), {"clean": clean.clone()}
 
-        assert scene.cast is not None
+        assert scene.confirmed is not None
         blending = self.network.blending(picture, inputs.previous, self.fixed_mask)
         foreground = (picture.image - (1 - picture.opacity) * picture.background) / picture.opacity.clamp(min=1e-4)
         extras |= {"background": picture.background, "foreground": foreground, "opacity": picture.opacity}
         extras |= {"surfaces": picture.surfaces, "disparity": picture.disparity, "mask_logits": blending.mask_logits}
         extras |= {"image": picture.image, "gains": picture.gains, "chances": scene.chances[None]}
-        both = torch.cat([scene.sight.tracks.table, scene.cast.table], dim=2)
+        both = torch.cat([scene.sight.tracks.table, scene.confirmed.table], dim=2)
         memory = {**scene.sight.memory, "tracks": both, "town": town, **scene.report}
         extras |= {_MEMORY + name: value for name, value in inputs.memory.items() if name != "is_hit"}
         mask = grids.resized(blending.mask, picture.image.shape[2:])
@@ -132,14 +133,14 @@ class StreetHdModel(Vid2Vid):
         return Drawing(picture.image, picture.flow, mask, past, memory=memory, extras=extras)
 
     def _scene(self, inputs: FrameInputs, chances: Tensor) -> Scene:
-        """Read a frame, and cast it without any later ones."""
+        """Read a frame, and confirm its tracks without any later frames."""
         labels, is_first = inputs.now["labels"], inputs.memory["town"][:, 0] == 0
         if inputs.raw_only is not None:
             is_first = is_first | inputs.raw_only.flatten()
-        followed, before = inputs.memory["tracks"].split([tracks.NUM_FIELDS, cast.NUM_FIELDS], dim=2)
+        followed, before = inputs.memory["tracks"].split([tracks.NUM_FIELDS, track_management.NUM_FIELDS], dim=2)
         sight = self.network.perceive(labels, inputs.now.get("instances"), {**inputs.memory, "tracks": followed}, is_first, chances)
         scene = Scene(labels, chances, sight, inputs.now.get("brush"))
-        return steps.decided([scene], Cast.of_table(before), look_ahead=0, interval_s=_USUAL_INTERVAL_S)
+        return steps.decided([scene], ConfirmedTracks.of_table(before), look_ahead=0, interval_s=_USUAL_INTERVAL_S)
 
     def explain(self, condition: Condition, output: Output) -> dict[str, Tensor]:
         """Draw the last frame again, from the memory that it began with."""

@@ -1,9 +1,9 @@
 """The generator of `street-hd`, from a label map to the parts of a frame.
 
-    label map ─► perceive ─► camera, walls, road ─► places ─► textures ─► shading ─► background ─┐
-       memory ────►│                                                                             ├─► picture, flow ─► blend ─► frame
-                   └─► tracks ─► cast ─► places on objects ─► textures ─► foreground ────────────┘    previous frame ───┘
-        later tracks, if any ─────┘
+    label map ─► perceive ─► camera, walls, road ─► texture coordinates ─► textures ─► shading ─► background ─┐
+       memory ────►│                                                                                          ├─► picture, flow
+                   └─► tracks ─► track management ─► object coordinates ─► textures ─► foreground ────────────┘      │
+        later tracks, if any ───────┘                                                           previous frame ─► blend ─► frame
 
 `forward` takes these steps for one frame. From a file, `vidgen.inference.pipeline` runs them at once for different frames. The
 networks work at a fixed low resolution, and only the lookups at the size of the frame.
@@ -21,13 +21,13 @@ from torch.nn import functional as F
 from flow.warp import in_frame
 from vidgen.models.networks.layers import without_autocast
 from vidgen.models.vid2vid.generators.street_hd import background, decoder, fast, grids, layers, outlines, perception, tracks
-from vidgen.models.vid2vid.generators.street_hd.cast import Cast
 from vidgen.models.vid2vid.generators.street_hd.catalog import CELL_PX, SWATCH_HEIGHT, SWATCHES, Group, Surface
 from vidgen.models.vid2vid.generators.street_hd.foreground import Foreground
 from vidgen.models.vid2vid.generators.street_hd.geometry import GeometryNetwork, Labels
 from vidgen.models.vid2vid.generators.street_hd.layers import Sheet
 from vidgen.models.vid2vid.generators.street_hd.perception import Memory, Sight
 from vidgen.models.vid2vid.generators.street_hd.textures import Textures
+from vidgen.models.vid2vid.generators.street_hd.track_management import ConfirmedTracks
 
 NUM_CHANCES = 3 * tracks.NUM_IDENTITIES
 """How many random numbers choose a video's town, styles and paints."""
@@ -109,7 +109,7 @@ class StreetNetwork(nn.Module):
         """Choose the surface of each pixel of the background, int64 [N,H,W]."""
         return fast.surfaces_of(self.classes, labels, sight.is_confirmed, sight.likeliest)
 
-    def forward(self, surfaces: Tensor, sight: Sight, cast: Cast, chances: Tensor) -> Picture:
+    def forward(self, surfaces: Tensor, sight: Sight, confirmed: ConfirmedTracks, chances: Tensor) -> Picture:
         """Draw the background and the objects of one frame of N videos."""
         size = surfaces.shape[1], surfaces.shape[2]
         frame_height, camera = size[0] / size[1], sight.camera
@@ -127,7 +127,7 @@ class StreetNetwork(nn.Module):
         shares = _shares_of(surfaces)  # now with the gaps between leaves, whose sky is as bright as any other
         shading = decoder.with_round_poles(self.shader(shares, disparity[:, None]), outlines.pole_light(shares))
         drawn = fast.shaded(colors, surfaces, shading)
-        sheet = self._sheet(sight, cast, chances, size)
+        sheet = self._sheet(sight, confirmed, chances, size)
         with without_autocast(shares):
             image, flow, opacity = fast.covered(
                 self.foreground.textures, sheet, surfaces, drawn, grids.resized(size[1] * coarse_flow, size)
@@ -148,15 +148,15 @@ class StreetNetwork(nn.Module):
         mask = torch.sigmoid(logits) if fixed_mask is None else torch.full_like(logits, fixed_mask)
         return Blending(torch.where(grids.per_video(picture.is_new, mask) | (is_inside == 0), 1.0, mask), logits)
 
-    def places(self, picture: Picture, sight: Sight, cast: Cast, chances: Tensor) -> Tensor:
+    def places(self, picture: Picture, sight: Sight, confirmed: ConfirmedTracks, chances: Tensor) -> Tensor:
         """Show the places of a picture's background and objects as checkerboards."""
         surfaces, size = picture.surfaces, (picture.surfaces.shape[1], picture.surfaces.shape[2])
         layout = background.layout_of(perception.scenery_of(sight.memory, chances, size[1]), _shares_of(surfaces), size[0])
         image = background.places_of(surfaces, layout).as_colors().transpose(0, 1)
-        return layers.draw(None, self._sheet(sight, cast, chances, size), surfaces, image, picture.flow).image
+        return layers.draw(None, self._sheet(sight, confirmed, chances, size), surfaces, image, picture.flow).image
 
-    def _sheet(self, sight: Sight, cast: Cast, chances: Tensor, size: tuple[int, int]) -> Sheet:
-        sheet: Sheet = self.foreground(cast, sight, chances.view(-1, 3)[:, :2], size)
+    def _sheet(self, sight: Sight, confirmed: ConfirmedTracks, chances: Tensor, size: tuple[int, int]) -> Sheet:
+        sheet: Sheet = self.foreground(confirmed, sight, chances.view(-1, 3)[:, :2], size)
         return sheet
 
 

@@ -11,10 +11,10 @@ from torch import Tensor
 
 from vidgen.models.networks import noise
 from vidgen.models.vid2vid.explanation import flow_colors
-from vidgen.models.vid2vid.generators.street_hd import cast, decoder, grids, perception, tracks
-from vidgen.models.vid2vid.generators.street_hd.cast import Cast
+from vidgen.models.vid2vid.generators.street_hd import decoder, grids, perception, track_management, tracks
 from vidgen.models.vid2vid.generators.street_hd.network import NUM_CHANCES, Picture, StreetNetwork
 from vidgen.models.vid2vid.generators.street_hd.perception import Memory, Sight
+from vidgen.models.vid2vid.generators.street_hd.track_management import ConfirmedTracks
 from vidgen.models.vid2vid.recurrence import frame_of
 from vidgen.types import Condition
 
@@ -26,15 +26,15 @@ class Scene(NamedTuple):
     """What one frame shows.
 
     Attributes:
-        brush: see `cast.painted`; or None.
-        cast, is_hit: None until they are decided. The second tells which points of the brush lie on a vehicle.
+        brush: see `track_management.painted`; or None.
+        confirmed, is_hit: None until they are decided. The second tells which points of the brush lie on a vehicle.
     """
 
     labels: Tensor
     chances: Tensor
     sight: Sight
     brush: Tensor | None
-    cast: Cast | None = None
+    confirmed: ConfirmedTracks | None = None
     is_hit: Tensor | None = None
 
     @property
@@ -48,33 +48,35 @@ def chances_of(seed: int, device: torch.device) -> Tensor:
     return noise.uniform_of_video([NUM_CHANCES], seed, offset=0).to(device)
 
 
-def decided(window: Sequence[Scene], before: Cast, look_ahead: int, interval_s: float) -> Scene:
-    """Cast the first of some consecutive scenes, and apply its brush. What follows a cut is ignored."""
+def decided(window: Sequence[Scene], before: ConfirmedTracks, look_ahead: int, interval_s: float) -> Scene:
+    """Confirm the tracks in the first of some consecutive scenes, and apply its brush. What follows a cut is ignored."""
     scene = window[0]
     later = itertools.takewhile(lambda other: not other.sight.is_new.any(), window[1:])
-    chosen = cast.choose([each.sight.tracks for each in (scene, *later)], before, scene.sight.is_new, look_ahead, interval_s)
+    chosen = track_management.choose(
+        [each.sight.tracks for each in (scene, *later)], before, scene.sight.is_new, look_ahead, interval_s
+    )
     if scene.brush is None:
-        return scene._replace(cast=chosen)
+        return scene._replace(confirmed=chosen)
     _, height, width = scene.labels.shape
-    chosen, is_hit = cast.painted(chosen, scene.brush, scene.sight.camera.horizon, height / width)
-    return scene._replace(cast=chosen, is_hit=is_hit)
+    chosen, is_hit = track_management.painted(chosen, scene.brush, scene.sight.camera.horizon, height / width)
+    return scene._replace(confirmed=chosen, is_hit=is_hit)
 
 
 def picture_of(network: StreetNetwork, scene: Scene, surfaces: Tensor | None = None) -> Picture:
-    """Draw a scene that has its cast, with the surfaces that its labels show or with others."""
-    assert scene.cast is not None
+    """Draw a scene whose tracks are confirmed, with the surfaces that its labels show or with others."""
+    assert scene.confirmed is not None
     surfaces = network.surfaces(scene.labels, scene.sight) if surfaces is None else surfaces
-    picture: Picture = network(surfaces, scene.sight, scene.cast, scene.chances)
+    picture: Picture = network(surfaces, scene.sight, scene.confirmed, scene.chances)
     return picture
 
 
 def explanation_of(network: StreetNetwork, scene: Scene, picture: Picture, mask: Tensor, frame: Tensor) -> dict[str, Tensor]:
     """Return the parts of a frame as pictures in -1..1, given its occlusion mask."""
-    assert scene.cast is not None
+    assert scene.confirmed is not None
     nearness = grids.resized((picture.disparity / _NEAR_DISPARITY).clamp(0, 1).sqrt(), frame.shape[2:])
     return {
         "depth": (2 * nearness - 1).expand_as(frame),
-        "places": network.places(picture, scene.sight, scene.cast, scene.chances),
+        "places": network.places(picture, scene.sight, scene.confirmed, scene.chances),
         "background": picture.background,
         "foreground": picture.image - (1 - picture.opacity) * picture.background,
         "flow": flow_colors(picture.flow),
@@ -94,7 +96,9 @@ class StreetSteps:
         self.look_ahead = look_ahead
         self._network, self._interval_s, self._fixed_mask = network, interval_s, fixed_mask
         self._memory: Memory | None = None
-        self._cast = Cast.of_table(torch.zeros(1, tracks.NUM_TRACKS, cast.NUM_FIELDS, device=network.classes.device))
+        self._confirmed = ConfirmedTracks.of_table(
+            torch.zeros(1, tracks.NUM_TRACKS, track_management.NUM_FIELDS, device=network.classes.device)
+        )
         self._before: Tensor | None = None
         self._frame: Tensor | None = None
 
@@ -111,9 +115,9 @@ class StreetSteps:
         return Scene(labels.to(torch.int16), chances, sight, now.get("brush"))  # it waits for the later frames
 
     def decide(self, window: Sequence[Scene]) -> Scene:
-        scene = decided(window, self._cast, self.look_ahead, self._interval_s)
-        assert scene.cast is not None
-        self._cast = scene.cast
+        scene = decided(window, self._confirmed, self.look_ahead, self._interval_s)
+        assert scene.confirmed is not None
+        self._confirmed = scene.confirmed
         return scene
 
     def draw(self, decision: Scene) -> tuple[Scene, Picture]:

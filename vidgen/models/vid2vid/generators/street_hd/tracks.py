@@ -2,7 +2,7 @@
 
 Every cell of an object votes for its whole box, and says how wrong it may be. A track takes the mean of the votes that resemble its
 own box as the measurement of a Kalman filter. A peak of the score that no track explains starts a new one, if it lies on the
-labels of an object. `cast` decides which tracks are drawn.
+labels of an object. `track_management` decides which tracks are drawn.
 
 Source: Bewley et al., "Simple Online and Realtime Tracking", ICIP 2016.
 """

@@ -1,4 +1,4 @@
-"""Decides which tracks are drawn, and as what. An object exists for good, or not at all.
+"""Track management: decides which tracks are drawn, and as what. An object exists for good, or not at all.
 
 The decision may read the tracks of the next frames. An object then begins only if it is still seen in the last of them, or hidden
 by a nearer one. It is drawn through the frames in which it is missed, and its box is smoothed in both directions. Without later
@@ -40,7 +40,7 @@ _CYCLE_S = 1.05
 """The time of two steps, or of one turn of the pedals."""
 
 
-class Cast(NamedTuple):
+class ConfirmedTracks(NamedTuple):
     """The tracks of N frames as they are drawn, from near to far; [N,NUM_TRACKS,C] each. The ones that are drawn come first.
 
     Attributes:
@@ -65,7 +65,7 @@ class Cast(NamedTuple):
     paint: Tensor
 
     @classmethod
-    def of_table(cls, table: Tensor) -> Cast:
+    def of_table(cls, table: Tensor) -> ConfirmedTracks:
         """Split a table [N,NUM_TRACKS,NUM_FIELDS]."""
         return cls(*table.split(list(_FIELDS), dim=2))
 
@@ -79,19 +79,21 @@ _FIELDS = (1, 4, 4, 1, 1, 1, 2, len(KINDS), 1, 4)
 NUM_FIELDS = sum(_FIELDS)
 
 
-def choose(window: Sequence[Tracks], before: Cast, is_new: Tensor, look_ahead: int, interval_s: float) -> Cast:
-    """Cast one frame.
+def choose(
+    window: Sequence[Tracks], before: ConfirmedTracks, is_new: Tensor, look_ahead: int, interval_s: float
+) -> ConfirmedTracks:
+    """Confirm the tracks of one frame.
 
     Args:
         window: the tracks of that frame, and of up to `look_ahead` later frames of its shot.
-        before: the cast of the previous frame.
+        before: the confirmed tracks of the previous frame.
         is_new: bool [N], True where a shot begins.
         interval_s: the time between two frames.
     """
     now, is_new = window[0], is_new[:, None, None]
     later = _aligned(window)
     is_same = (now.identity == before.identity.transpose(1, 2)) & (before.is_drawn.transpose(1, 2) > 0) & ~is_new
-    last = Cast.of_table(is_same.to(now.box.dtype) @ before.table)
+    last = ConfirmedTracks.of_table(is_same.to(now.box.dtype) @ before.table)
     was_drawn = last.is_drawn > 0
 
     box = _smoothed_box(later)
@@ -111,7 +113,7 @@ def choose(window: Sequence[Tracks], before: Cast, is_new: Tensor, look_ahead: i
     heading = view_votes[..., :2] + _MOTION_VOTES * _way_of((weights * later.velocity).sum(1), box)
     points_along = (axis * (heading * ~keeps_heading + _LOYALTY * last.view)).sum(2, keepdim=True) >= 0
 
-    cast = Cast(
+    confirmed = ConfirmedTracks(
         is_drawn=is_drawn.to(box.dtype),
         box=box,
         box_before=torch.where(was_drawn, last.box, box),
@@ -123,10 +125,10 @@ def choose(window: Sequence[Tracks], before: Cast, is_new: Tensor, look_ahead: i
         phase=(last.phase + interval_s / _CYCLE_S) % 1,
         paint=last.paint,
     )
-    return Cast.of_table(rows(cast.table, _nearness(cast).topk(NUM_TRACKS).indices))
+    return ConfirmedTracks.of_table(rows(confirmed.table, _nearness(confirmed).topk(NUM_TRACKS).indices))
 
 
-def painted(cast: Cast, brush: Tensor, horizon: Tensor, frame_height: float) -> tuple[Cast, Tensor]:
+def painted(confirmed: ConfirmedTracks, brush: Tensor, horizon: Tensor, frame_height: float) -> tuple[ConfirmedTracks, Tensor]:
     """Give a paint to the nearest vehicle at each of P points. Also returns which points lie on one, bool [N,P].
 
     Args:
@@ -134,12 +136,12 @@ def painted(cast: Cast, brush: Tensor, horizon: Tensor, frame_height: float) -> 
     """
     x, y = (brush[:, None, :, axis] - 0.5 for axis in (0, 1))
     angle, drop = grids.onto_cylinder(x, frame_height * y - horizon)
-    middle_angle, middle_drop, log_width, log_height = cast.box.split(1, dim=2)
+    middle_angle, middle_drop, log_width, log_height = confirmed.box.split(1, dim=2)
     is_inside = (2 * (angle - middle_angle).abs() < log_width.exp()) & (2 * (drop - middle_drop).abs() < log_height.exp())
-    is_hit = is_inside & (families_of(cast.kind)[..., Family.VEHICLE, None] * cast.is_drawn > 0)
+    is_hit = is_inside & (families_of(confirmed.kind)[..., Family.VEHICLE, None] * confirmed.is_drawn > 0)
     strokes = (is_hit & (is_hit.cumsum(1) == 1)).to(brush.dtype) @ brush[..., 2:]
-    paint = torch.where(strokes[..., 3:] > 0, strokes / strokes[..., 3:].clamp(min=1), cast.paint)
-    return cast._replace(paint=paint), is_hit.any(1)
+    paint = torch.where(strokes[..., 3:] > 0, strokes / strokes[..., 3:].clamp(min=1), confirmed.paint)
+    return confirmed._replace(paint=paint), is_hit.any(1)
 
 
 def _aligned(window: Sequence[Tracks]) -> Tracks:
@@ -205,9 +207,9 @@ def _way_of(velocity: Tensor, box: Tensor) -> Tensor:
     return torch.tanh(heights / _CLEAR_SPEED)
 
 
-def _nearness(cast: Cast) -> Tensor:
+def _nearness(confirmed: ConfirmedTracks) -> Tensor:
     """Return how far below the horizon each object meets the ground, [N,K]. Those that are not drawn come last."""
-    foot = cast.box[..., 1] + cast.box[..., 3].exp() / 2
-    of_plates = cast.disparity[..., 0] * torch.cos(cast.box[..., 0]) / FOCAL_LENGTH
-    nearness = torch.where(families_of(cast.kind)[..., Family.PLATE] > 0, of_plates, foot)
-    return torch.where(cast.is_drawn[..., 0] > 0, nearness, -torch.inf)
+    foot = confirmed.box[..., 1] + confirmed.box[..., 3].exp() / 2
+    of_plates = confirmed.disparity[..., 0] * torch.cos(confirmed.box[..., 0]) / FOCAL_LENGTH
+    nearness = torch.where(families_of(confirmed.kind)[..., Family.PLATE] > 0, of_plates, foot)
+    return torch.where(confirmed.is_drawn[..., 0] > 0, nearness, -torch.inf)

@@ -215,7 +215,7 @@ def drawn_vehicles(model: vidgen.Model, labels: np.ndarray, fps: float) -> Itera
     for scene in scenes:
         confirmed, ids, vehicles = scene.confirmed, torch.zeros(labels.shape[1:], dtype=torch.int32), {}
         x, y = grids.positions(ids, len(ids) / ids.shape[1])
-        angles, drops = grids.onto_cylinder(x, y - scene.sight.camera.horizon[0])
+        angles, drops = grids.onto_cylinder(x, y - scene.estimate.camera.horizon[0])
         is_drawn = confirmed.is_drawn[0, :, 0] * families_of(confirmed.kind)[0, :, Family.VEHICLE] > 0
         objects = objects_of(confirmed, scene.chances.view(-1, 3)[:, :2])
         with torch.inference_mode(), model.runtime.autocast():

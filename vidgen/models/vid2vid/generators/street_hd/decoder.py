@@ -94,7 +94,7 @@ class MaskNetwork(nn.Module):
 
         Args:
             features: of `Shading`.
-            hints: [N,NUM_MASK_HINTS,h,w], the opacity of the objects, and `Sight.doubts`.
+            hints: [N,NUM_MASK_HINTS,h,w], the opacity of the objects, and `SceneEstimate.label_residuals`.
             difference: [N,1,h,w], between the drawn and the warped image.
             flow, is_inside: [N,2,h,w] in frame widths, and whether it ends inside the frame, [N,1,h,w].
         """

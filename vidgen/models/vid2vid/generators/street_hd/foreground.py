@@ -21,7 +21,7 @@ from vidgen.models.vid2vid.generators.street_hd.catalog import (
     USUAL_PAINTS,
 )
 from vidgen.models.vid2vid.generators.street_hd.layers import Sheet
-from vidgen.models.vid2vid.generators.street_hd.perception import Sight
+from vidgen.models.vid2vid.generators.street_hd.perception import SceneEstimate
 from vidgen.models.vid2vid.generators.street_hd.places import (
     Objects,
     PlaceNetwork,
@@ -55,20 +55,20 @@ class Foreground(nn.Module):
         self.places = PlaceNetwork()
         self.textures = object_textures()
 
-    def forward(self, confirmed: ConfirmedTracks, sight: Sight, chances: Tensor, size: tuple[int, int]) -> Sheet:
+    def forward(self, confirmed: ConfirmedTracks, estimate: SceneEstimate, chances: Tensor, size: tuple[int, int]) -> Sheet:
         """Find the places on the objects of N frames of this (height, width).
 
         Args:
             chances: [NUM_IDENTITIES,2] in 0..1, the random numbers that choose the style and the paint of each identity.
         """
-        confirmed, horizon = _in_use(confirmed), sight.camera.horizon
+        confirmed, horizon = _in_use(confirmed), estimate.camera.horizon
         objects = objects_of(confirmed, chances)
         grid = _grid_of_crops(objects.box, horizon, size[0] / size[1])
-        (outline,) = _in_crops(sight.figures, grid)
+        (outline,) = _in_crops(estimate.figures, grid)
         crops = fast.crops_of(self.places, objects, outline[:, None] * self.follows_outlines)
 
         # An object is whole, except where the network sees scenery that is nearer.
-        is_scenery, log_disparity = _in_crops(sight.occluders, grid)
+        is_scenery, log_disparity = _in_crops(estimate.occluders, grid)
         is_nearer = log_disparity - confirmed.disparity.clamp(min=1e-6).log().view(-1, 1, 1)
         is_hidden = torch.minimum(is_scenery - 0.5, is_nearer * _GATE_CELLS)
         is_thin = of_kinds(objects.style, [kind.is_thin for kind in KINDS])[:, None, None]
@@ -83,7 +83,9 @@ class Foreground(nn.Module):
         step_down = F.pad(crops.down.diff(dim=1), (0, 0, 1, 0)).abs() / cells_px[:, 1, None, None]
         maps = torch.stack([*crops, step_across, step_down]).flatten(1, 2)[None]
         cell_px = (cells_px[:, 0] * cells_px[:, 1]).sqrt()
-        return Sheet(objects, confirmed.is_drawn.flatten(), maps, cell_px, horizon, _motions(confirmed, sight.camera).flatten(0, 1))
+        return Sheet(
+            objects, confirmed.is_drawn.flatten(), maps, cell_px, horizon, _motions(confirmed, estimate.camera).flatten(0, 1)
+        )
 
 
 def objects_of(confirmed: ConfirmedTracks, chances: Tensor) -> Objects:

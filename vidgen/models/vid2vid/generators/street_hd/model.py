@@ -125,8 +125,8 @@ class StreetHdModel(Vid2Vid):
         extras |= {"background": picture.background, "foreground": foreground, "opacity": picture.opacity}
         extras |= {"surfaces": picture.surfaces, "disparity": picture.disparity, "mask_logits": blending.mask_logits}
         extras |= {"image": picture.image, "gains": picture.gains, "chances": scene.chances[None]}
-        both = torch.cat([scene.sight.tracks.table, scene.confirmed.table], dim=2)
-        memory = {**scene.sight.memory, "tracks": both, "town": town, **scene.report}
+        both = torch.cat([scene.estimate.tracks.table, scene.confirmed.table], dim=2)
+        memory = {**scene.estimate.memory, "tracks": both, "town": town, **scene.report}
         extras |= {_MEMORY + name: value for name, value in inputs.memory.items() if name != "is_hit"}
         mask = grids.resized(blending.mask, picture.image.shape[2:])
         past = decoder.past_of(picture.image, inputs.previous, picture.flow)
@@ -138,8 +138,10 @@ class StreetHdModel(Vid2Vid):
         if inputs.raw_only is not None:
             is_first = is_first | inputs.raw_only.flatten()
         followed, before = inputs.memory["tracks"].split([tracks.NUM_FIELDS, track_management.NUM_FIELDS], dim=2)
-        sight = self.network.perceive(labels, inputs.now.get("instances"), {**inputs.memory, "tracks": followed}, is_first, chances)
-        scene = Scene(labels, chances, sight, inputs.now.get("brush"))
+        estimate = self.network.perceive(
+            labels, inputs.now.get("instances"), {**inputs.memory, "tracks": followed}, is_first, chances
+        )
+        scene = Scene(labels, chances, estimate, inputs.now.get("brush"))
         return steps.decided([scene], ConfirmedTracks.of_table(before), look_ahead=0, interval_s=_USUAL_INTERVAL_S)
 
     def explain(self, condition: Condition, output: Output) -> dict[str, Tensor]:

@@ -25,7 +25,7 @@ from vidgen.models.vid2vid.generators.street_hd.catalog import CELL_PX, SWATCH_H
 from vidgen.models.vid2vid.generators.street_hd.foreground import Foreground
 from vidgen.models.vid2vid.generators.street_hd.geometry import GeometryNetwork, Labels
 from vidgen.models.vid2vid.generators.street_hd.layers import Sheet
-from vidgen.models.vid2vid.generators.street_hd.perception import Memory, Sight
+from vidgen.models.vid2vid.generators.street_hd.perception import Memory, SceneEstimate
 from vidgen.models.vid2vid.generators.street_hd.textures import Textures
 from vidgen.models.vid2vid.generators.street_hd.track_management import ConfirmedTracks
 
@@ -90,12 +90,14 @@ class StreetNetwork(nn.Module):
         self.shader = decoder.Shader()
         self.mask = decoder.MaskNetwork()
 
-    def perceive(self, labels: Tensor, instances: Tensor | None, memory: Memory, is_first: Tensor, chances: Tensor) -> Sight:
+    def perceive(
+        self, labels: Tensor, instances: Tensor | None, memory: Memory, is_first: Tensor, chances: Tensor
+    ) -> SceneEstimate:
         """Read one frame of N videos.
 
         Args:
             labels, instances: [N,H,W], with sides that are multiples of `layers.BLOCK_PX`.
-            memory: that of the previous `Sight`, or `perception.first_memory`.
+            memory: that of the previous `SceneEstimate`, or `perception.first_memory`.
             is_first: bool [N], True where a video begins.
             chances: [NUM_CHANCES] in 0..1, the same in all frames of a video.
         """
@@ -105,36 +107,38 @@ class StreetNetwork(nn.Module):
             self.geometry, read, memory, is_first, chances, size[0] / size[1], carries_places=self.carries_places
         )
 
-    def surfaces(self, labels: Tensor, sight: Sight) -> Tensor:
+    def surfaces(self, labels: Tensor, estimate: SceneEstimate) -> Tensor:
         """Choose the surface of each pixel of the background, int64 [N,H,W]."""
-        return fast.surfaces_of(self.classes, labels, sight.is_confirmed, sight.likeliest)
+        return fast.surfaces_of(self.classes, labels, estimate.is_confirmed, estimate.likeliest)
 
-    def forward(self, surfaces: Tensor, sight: Sight, confirmed: ConfirmedTracks, chances: Tensor) -> Picture:
+    def forward(self, surfaces: Tensor, estimate: SceneEstimate, confirmed: ConfirmedTracks, chances: Tensor) -> Picture:
         """Draw the background and the objects of one frame of N videos."""
         size = surfaces.shape[1], surfaces.shape[2]
-        frame_height, camera = size[0] / size[1], sight.camera
+        frame_height, camera = size[0] / size[1], estimate.camera
         shares = _shares_of(surfaces)
         with without_autocast(shares):
-            scenery = perception.scenery_of(sight.memory, chances, size[1])
+            scenery = perception.scenery_of(estimate.memory, chances, size[1])
             colors, surfaces = fast.background_of(self.textures, surfaces, background.layout_of(scenery, shares, size[0]))
 
             # The flow follows from the depth at which the background is drawn.
             coarse = grids.nearest(surfaces, grids.working_size(size))[:, ::2, ::2]
-            of_poles = grids.resized(sight.log_nearest, shares.shape[2:]).exp()[:, 0]
+            of_poles = grids.resized(estimate.log_nearest, shares.shape[2:]).exp()[:, 0]
             disparity = background.disparity_of(coarse, scenery, of_poles, frame_height)
             coarse_flow = camera.flow(*grids.positions(disparity, frame_height), disparity) * (coarse[:, None] != Surface.HOOD)
 
         shares = _shares_of(surfaces)  # now with the gaps between leaves, whose sky is as bright as any other
         shading = decoder.with_round_poles(self.shader(shares, disparity[:, None]), outlines.pole_light(shares))
         drawn = fast.shaded(colors, surfaces, shading)
-        sheet = self._sheet(sight, confirmed, chances, size)
+        sheet = self._sheet(estimate, confirmed, chances, size)
         with without_autocast(shares):
             image, flow, opacity = fast.covered(
                 self.foreground.textures, sheet, surfaces, drawn, grids.resized(size[1] * coarse_flow, size)
             )
-        hints = torch.cat([grids.nearest(opacity, shares.shape[2:]), F.interpolate(sight.doubts, scale_factor=2)], dim=1)
+        hints = torch.cat(
+            [grids.nearest(opacity, shares.shape[2:]), F.interpolate(estimate.label_residuals, scale_factor=2)], dim=1
+        )
         return Picture(
-            image, drawn, flow, opacity, surfaces, shading.gains, disparity[:, None], shading.features, hints, sight.is_new
+            image, drawn, flow, opacity, surfaces, shading.gains, disparity[:, None], shading.features, hints, estimate.is_new
         )
 
     def blending(self, picture: Picture, previous: Tensor, fixed_mask: float | None = None) -> Blending:
@@ -148,15 +152,15 @@ class StreetNetwork(nn.Module):
         mask = torch.sigmoid(logits) if fixed_mask is None else torch.full_like(logits, fixed_mask)
         return Blending(torch.where(grids.per_video(picture.is_new, mask) | (is_inside == 0), 1.0, mask), logits)
 
-    def places(self, picture: Picture, sight: Sight, confirmed: ConfirmedTracks, chances: Tensor) -> Tensor:
+    def places(self, picture: Picture, estimate: SceneEstimate, confirmed: ConfirmedTracks, chances: Tensor) -> Tensor:
         """Show the places of a picture's background and objects as checkerboards."""
         surfaces, size = picture.surfaces, (picture.surfaces.shape[1], picture.surfaces.shape[2])
-        layout = background.layout_of(perception.scenery_of(sight.memory, chances, size[1]), _shares_of(surfaces), size[0])
+        layout = background.layout_of(perception.scenery_of(estimate.memory, chances, size[1]), _shares_of(surfaces), size[0])
         image = background.places_of(surfaces, layout).as_colors().transpose(0, 1)
-        return layers.draw(None, self._sheet(sight, confirmed, chances, size), surfaces, image, picture.flow).image
+        return layers.draw(None, self._sheet(estimate, confirmed, chances, size), surfaces, image, picture.flow).image
 
-    def _sheet(self, sight: Sight, confirmed: ConfirmedTracks, chances: Tensor, size: tuple[int, int]) -> Sheet:
-        sheet: Sheet = self.foreground(confirmed, sight, chances.view(-1, 3)[:, :2], size)
+    def _sheet(self, estimate: SceneEstimate, confirmed: ConfirmedTracks, chances: Tensor, size: tuple[int, int]) -> Sheet:
+        sheet: Sheet = self.foreground(confirmed, estimate, chances.view(-1, 3)[:, :2], size)
         return sheet
 
 

@@ -35,7 +35,7 @@ _PAVEMENT_SHARE = 0.005
 """A street has crossings if sidewalks cover more than this share of the frame."""
 
 
-class Sight(NamedTuple):
+class SceneEstimate(NamedTuple):
     """All that the drawing needs to know of N label maps. Its maps have one value for each cell, unless their size is given.
 
     Attributes:
@@ -45,7 +45,7 @@ class Sight(NamedTuple):
         log_nearest: see `Geometry`.
         occluders: [N,2,h,w], the probability that upright scenery shows, and its log disparity.
         figures: [N,1,2h,2w], the share of the labels of people and two-wheelers.
-        doubts: [N,2,h,w], how far the labels differ from the surfaces that the network sees now, and from those that it saw last.
+        label_residuals: [N,2,h,w], how far the labels differ from the surfaces that the network sees now, and from those that it saw last.
     """
 
     memory: Memory
@@ -55,7 +55,7 @@ class Sight(NamedTuple):
     log_nearest: Tensor
     occluders: Tensor
     figures: Tensor
-    doubts: Tensor
+    label_residuals: Tensor
 
     @property
     def camera(self) -> Camera:
@@ -93,7 +93,7 @@ def perceive(
     frame_height: float,
     *,
     carries_places: bool = True,
-) -> Sight:
+) -> SceneEstimate:
     """Read one frame of N videos. `StreetNetwork.forward` explains the arguments."""
     with without_autocast(labels.cells):
         now = outlines(labels.cells)
@@ -121,15 +121,15 @@ def perceive(
         }
         is_scenery = torch.minimum(probabilities[:, UPRIGHT].sum(1, keepdim=True), torch.sigmoid(-geometry.object_logits))
         surfaces = labels.cells[:, : len(Surface)]
-        doubts = [(surfaces - seen).relu().sum(1) for seen in (probabilities, expected[:, 1 : 1 + len(Surface)])]
-        return Sight(
+        label_residuals = [(surfaces - seen).relu().sum(1) for seen in (probabilities, expected[:, 1 : 1 + len(Surface)])]
+        return SceneEstimate(
             memory,
             is_new,
             *background.corrections(labels.cells, probabilities),
             log_nearest=geometry.log_nearest.contiguous(),
             occluders=torch.cat([is_scenery, geometry.log_scenery], dim=1),
             figures=(labels.shares[:, Group.PERSON] + labels.shares[:, Group.CYCLE])[:, None],
-            doubts=torch.stack(doubts, dim=1),
+            label_residuals=torch.stack(label_residuals, dim=1),
         )
 
 

@@ -13,7 +13,7 @@ from vidgen.models.networks import noise
 from vidgen.models.vid2vid.explanation import flow_colors
 from vidgen.models.vid2vid.generators.street_hd import decoder, grids, perception, track_management, tracks
 from vidgen.models.vid2vid.generators.street_hd.network import NUM_CHANCES, Picture, StreetNetwork
-from vidgen.models.vid2vid.generators.street_hd.perception import Memory, Sight
+from vidgen.models.vid2vid.generators.street_hd.perception import Memory, SceneEstimate
 from vidgen.models.vid2vid.generators.street_hd.track_management import ConfirmedTracks
 from vidgen.models.vid2vid.recurrence import frame_of
 from vidgen.types import Condition
@@ -32,7 +32,7 @@ class Scene(NamedTuple):
 
     labels: Tensor
     chances: Tensor
-    sight: Sight
+    estimate: SceneEstimate
     brush: Tensor | None
     confirmed: ConfirmedTracks | None = None
     is_hit: Tensor | None = None
@@ -51,22 +51,22 @@ def chances_of(seed: int, device: torch.device) -> Tensor:
 def decided(window: Sequence[Scene], before: ConfirmedTracks, look_ahead: int, interval_s: float) -> Scene:
     """Confirm the tracks in the first of some consecutive scenes, and apply its brush. What follows a cut is ignored."""
     scene = window[0]
-    later = itertools.takewhile(lambda other: not other.sight.is_new.any(), window[1:])
+    later = itertools.takewhile(lambda other: not other.estimate.is_new.any(), window[1:])
     chosen = track_management.choose(
-        [each.sight.tracks for each in (scene, *later)], before, scene.sight.is_new, look_ahead, interval_s
+        [each.estimate.tracks for each in (scene, *later)], before, scene.estimate.is_new, look_ahead, interval_s
     )
     if scene.brush is None:
         return scene._replace(confirmed=chosen)
     _, height, width = scene.labels.shape
-    chosen, is_hit = track_management.painted(chosen, scene.brush, scene.sight.camera.horizon, height / width)
+    chosen, is_hit = track_management.painted(chosen, scene.brush, scene.estimate.camera.horizon, height / width)
     return scene._replace(confirmed=chosen, is_hit=is_hit)
 
 
 def picture_of(network: StreetNetwork, scene: Scene, surfaces: Tensor | None = None) -> Picture:
     """Draw a scene whose tracks are confirmed, with the surfaces that its labels show or with others."""
     assert scene.confirmed is not None
-    surfaces = network.surfaces(scene.labels, scene.sight) if surfaces is None else surfaces
-    picture: Picture = network(surfaces, scene.sight, scene.confirmed, scene.chances)
+    surfaces = network.surfaces(scene.labels, scene.estimate) if surfaces is None else surfaces
+    picture: Picture = network(surfaces, scene.estimate, scene.confirmed, scene.chances)
     return picture
 
 
@@ -76,7 +76,7 @@ def explanation_of(network: StreetNetwork, scene: Scene, picture: Picture, mask:
     nearness = grids.resized((picture.disparity / _NEAR_DISPARITY).clamp(0, 1).sqrt(), frame.shape[2:])
     return {
         "depth": (2 * nearness - 1).expand_as(frame),
-        "places": network.places(picture, scene.sight, scene.confirmed, scene.chances),
+        "places": network.places(picture, scene.estimate, scene.confirmed, scene.chances),
         "background": picture.background,
         "foreground": picture.image - (1 - picture.opacity) * picture.background,
         "flow": flow_colors(picture.flow),
@@ -110,9 +110,9 @@ class StreetSteps:
             blank = perception.first_memory((labels.shape[1], labels.shape[2]))
             self._memory = {name: zeros.to(labels.device) for name, zeros in blank.items()}
         begins = torch.tensor([is_first], device=labels.device)
-        sight = self._network.perceive(labels, now.get("instances"), self._memory, begins, chances)
-        self._memory = sight.memory
-        return Scene(labels.to(torch.int16), chances, sight, now.get("brush"))  # it waits for the later frames
+        estimate = self._network.perceive(labels, now.get("instances"), self._memory, begins, chances)
+        self._memory = estimate.memory
+        return Scene(labels.to(torch.int16), chances, estimate, now.get("brush"))  # it waits for the later frames
 
     def decide(self, window: Sequence[Scene]) -> Scene:
         scene = decided(window, self._confirmed, self.look_ahead, self._interval_s)

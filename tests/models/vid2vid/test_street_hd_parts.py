@@ -15,8 +15,8 @@ from vidgen.models.vid2vid.generators.street_hd import (
     grids,
     ground,
     layers,
+    object_coordinates,
     outlines,
-    places,
     track_management,
     tracks,
     walls,
@@ -24,7 +24,7 @@ from vidgen.models.vid2vid.generators.street_hd import (
 from vidgen.models.vid2vid.generators.street_hd.camera import Camera
 from vidgen.models.vid2vid.generators.street_hd.catalog import CAMERA_HEIGHT_M, FOCAL_LENGTH, KIND_NAMES, KINDS, Surface
 from vidgen.models.vid2vid.generators.street_hd.geometry import Geometry
-from vidgen.models.vid2vid.generators.street_hd.textures import Places, Textures, as_bytes
+from vidgen.models.vid2vid.generators.street_hd.textures import TextureCoordinates, Textures, as_bytes
 from vidgen.models.vid2vid.generators.street_hd.track_management import ConfirmedTracks
 from vidgen.models.vid2vid.generators.street_hd.tracks import Tracks
 
@@ -300,8 +300,10 @@ def test_the_rim_of_a_crown_has_gaps_but_its_trunk_has_none():
 def test_a_texture_is_blurred_only_in_the_direction_in_which_pixels_are_large():
     across = ((torch.arange(64) + 0.5) / 64)[None]
     small, large, first = torch.full_like(across, 1 / 64), torch.full_like(across, 1 / 4), torch.zeros(1, 64, dtype=torch.int64)
-    assert stripes()(Places(first, across + 3, across, small, large)).abs().min() > 0.49
-    assert stripes()(Places(first, across, across, large, small)).abs().max() < 1e-5  # and its neighbor does not bleed in
+    assert stripes()(TextureCoordinates(first, across + 3, across, small, large)).abs().min() > 0.49
+    assert (
+        stripes()(TextureCoordinates(first, across, across, large, small)).abs().max() < 1e-5
+    )  # and its neighbor does not bleed in
 
 
 def test_textures_load_from_bytes_and_forget_their_earlier_mipmaps():
@@ -367,7 +369,7 @@ def crowd(count):
     """Objects of all styles, many of which overlap or leave the frame."""
     boxes = (torch.rand(count, 4) - torch.tensor([0.5, 0.5, -0.1, -0.1])) * torch.tensor([1.0, 0.3, 0.5, 0.3])
     styles = torch.randint(len(catalog.STYLE_KINDS), (count,))
-    return places.Objects(styles, 6 * torch.rand(count), boxes, torch.rand(count, 3), torch.rand(count, 2))
+    return object_coordinates.Objects(styles, 6 * torch.rand(count), boxes, torch.rand(count, 3), torch.rand(count, 2))
 
 
 @pytest.mark.long
@@ -399,8 +401,8 @@ def test_the_compiled_foreground_is_the_plain_one():
 
 def test_the_kept_maps_of_plates_are_those_of_any_pose_and_follow_the_weights():
     torch.manual_seed(0)
-    network, objects, outline = places.PlaceNetwork(), crowd(8), torch.rand(8, 1, *catalog.CROP_SIZE)
-    assert 0 < places.is_solid(objects.style).sum() < 8
+    network, objects, outline = object_coordinates.ObjectCoordinateNetwork(), crowd(8), torch.rand(8, 1, *catalog.CROP_SIZE)
+    assert 0 < object_coordinates.is_solid(objects.style).sum() < 8
     for _ in range(2):
         with torch.inference_mode():
             kept = fast.crops_of(network, objects, outline)

@@ -1,4 +1,4 @@
-"""The background branch: it gives each pixel a surface and a place on it, and looks that place up."""
+"""The background branch: it gives each pixel a surface and texture coordinates, and samples that texture."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from vidgen.models.vid2vid.generators.street_hd.catalog import (
     Surface,
 )
 from vidgen.models.vid2vid.generators.street_hd.ground import Ground, Paint, Road, Rows, curbs, ground_at, markings
-from vidgen.models.vid2vid.generators.street_hd.textures import Places, Textures
+from vidgen.models.vid2vid.generators.street_hd.textures import TextureCoordinates, Textures
 from vidgen.models.vid2vid.generators.street_hd.walls import Lots
 
 _TEXTURES = tuple(NUM_HOUSES + max(0, surface - 1) for surface in Surface)
@@ -54,7 +54,7 @@ class Columns(NamedTuple):
     """What each surface would show in each column of pixels if it were upright, [N,len(Surface),W] each.
 
     Attributes:
-        texture, across, step_across: see `Places`.
+        texture, across, step_across: see `TextureCoordinates`.
         at_horizon, scale: the height at the horizon, and that of a frame width, in heights of the texture.
     """
 
@@ -161,8 +161,8 @@ def draw(textures: Textures, surfaces: Tensor, layout: Layout) -> tuple[Tensor, 
     """Return the colors [N,3,H,W] of some surfaces [N,H,W], and those surfaces with their curbs and the gaps between leaves."""
 
     def colors_of(surfaces: Tensor) -> Tensor:
-        places = Places(*(maps.flatten(0, 1) for maps in places_of(surfaces, layout)))
-        return textures(places).unflatten(1, surfaces.shape[:2]).transpose(0, 1)
+        coordinates = TextureCoordinates(*(maps.flatten(0, 1) for maps in coordinates_of(surfaces, layout)))
+        return textures(coordinates).unflatten(1, surfaces.shape[:2]).transpose(0, 1)
 
     with torch.no_grad():
         surfaces = with_gaps(surfaces, colors_of(surfaces)[:, 1], leaf_level(textures), layout.openness)
@@ -206,8 +206,8 @@ def leaf_level(textures: Textures) -> Tensor:
     return 1 + textures.mean_colors()[1, _TEXTURES[Surface.FOLIAGE]]
 
 
-def places_of(surfaces: Tensor, layout: Layout) -> Places:
-    """Return the place that each pixel of some surfaces [N,H,W] shows."""
+def coordinates_of(surfaces: Tensor, layout: Layout) -> TextureCoordinates:
+    """Return the texture coordinates of each pixel of some surfaces [N,H,W]."""
     width = surfaces.shape[2]
 
     # Leaves take the plane of a column a little aside, so that two trees do not meet in a straight line.
@@ -216,19 +216,21 @@ def places_of(surfaces: Tensor, layout: Layout) -> Places:
     entries = (width * surfaces + chosen).flatten(1)
     column = Columns(*(values.flatten(1).gather(1, entries).view(surfaces.shape) for values in layout.columns))
     aside_px, is_house = (own - chosen).to(column.across.dtype), surfaces == Surface.HOUSE
-    upright = place_on_wall(column, aside_px, is_house, layout.above_horizon, layout.eaves, width)
+    upright = coordinates_on_wall(column, aside_px, is_house, layout.above_horizon, layout.eaves, width)
 
     length_m, width_m = (column.across.new_tensor(sides_m)[surfaces] for sides_m in zip(*SIZES_M, strict=True))
-    flat = place_on_ground(ground_at(layout.rows, grids.middles(width, surfaces.device)), layout.road.paint, length_m, width_m)
+    flat = coordinates_on_ground(
+        ground_at(layout.rows, grids.middles(width, surfaces.device)), layout.road.paint, length_m, width_m
+    )
     is_ground = is_one_of(surfaces, GROUND)
-    return Places(column.texture.long(), *(torch.where(is_ground, *both) for both in zip(flat, upright, strict=True)))
+    return TextureCoordinates(column.texture.long(), *(torch.where(is_ground, *both) for both in zip(flat, upright, strict=True)))
 
 
 @jitable
-def place_on_wall(
+def coordinates_on_wall(
     column: Columns, aside_px: Values, is_house: Values, above_horizon: Values, eaves: Values, width: float
 ) -> tuple[Values, Values, Values, Values]:
-    """Return the last four fields of `Places` for a pixel that lies `aside_px` to the right of the column whose plane it takes.
+    """Return the `TextureCoordinates`, without the texture, of a pixel `aside_px` to the right of the column whose plane it takes.
 
     A house repeats its second floor up to its eaves. Other walls are mirrored above their top.
     """
@@ -240,7 +242,9 @@ def place_on_wall(
 
 
 @jitable
-def place_on_ground(on_ground: Ground, paint: Paint, length_m: Values, width_m: Values) -> tuple[Values, Values, Values, Values]:
+def coordinates_on_ground(
+    on_ground: Ground, paint: Paint, length_m: Values, width_m: Values
+) -> tuple[Values, Values, Values, Values]:
     """Return the same for a pixel of the ground, whose texture covers so many meters along the road and across it."""
     along_m, across_m = on_ground.along_m + paint.along_m, on_ground.across_m + paint.aside_m
     return along_m / length_m, across_m / width_m, on_ground.step_along_m / length_m, on_ground.step_across_m / width_m

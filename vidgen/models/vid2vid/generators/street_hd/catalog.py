@@ -182,7 +182,7 @@ STYLE_KINDS = tuple(number for number, kind in enumerate(KINDS) for _ in range(k
 CROP = (-0.62, -0.56, 0.62, 0.68)
 """The part of the cylinder in which an object is drawn with its shadow: left, top, right and bottom, in sides of its box."""
 CROP_SIZE = (40, 64)
-"""The rows and columns in which its places are predicted."""
+"""The rows and columns in which its object coordinates are predicted."""
 
 PAINTS = {
     "silver": (0.57, 0.59, 0.6),

@@ -1,4 +1,4 @@
-"""The foreground branch: it gives each confirmed track a style and a paint, and finds the places on it. `layers` draws them."""
+"""The foreground branch: it gives each confirmed track a style and a paint, and predicts its object coordinates for `layers`."""
 
 from __future__ import annotations
 
@@ -21,15 +21,15 @@ from vidgen.models.vid2vid.generators.street_hd.catalog import (
     USUAL_PAINTS,
 )
 from vidgen.models.vid2vid.generators.street_hd.layers import Sheet
-from vidgen.models.vid2vid.generators.street_hd.perception import SceneEstimate
-from vidgen.models.vid2vid.generators.street_hd.places import (
+from vidgen.models.vid2vid.generators.street_hd.object_coordinates import (
+    ObjectCoordinateNetwork,
     Objects,
-    PlaceNetwork,
     object_textures,
     of_kinds,
     shares_of_box,
     turn_of,
 )
+from vidgen.models.vid2vid.generators.street_hd.perception import SceneEstimate
 from vidgen.models.vid2vid.generators.street_hd.track_management import ConfirmedTracks
 
 _MAX_ANGLE = 1.2
@@ -52,11 +52,11 @@ class Foreground(nn.Module):
     def __init__(self, *, follows_outlines: bool = True) -> None:
         super().__init__()
         self.follows_outlines = follows_outlines
-        self.places = PlaceNetwork()
+        self.places = ObjectCoordinateNetwork()  # model files store its weights under this name
         self.textures = object_textures()
 
     def forward(self, confirmed: ConfirmedTracks, estimate: SceneEstimate, chances: Tensor, size: tuple[int, int]) -> Sheet:
-        """Find the places on the objects of N frames of this (height, width).
+        """Predict the coordinates of the objects of N frames of this (height, width).
 
         Args:
             chances: [NUM_IDENTITIES,2] in 0..1, the random numbers that choose the style and the paint of each identity.
@@ -75,7 +75,7 @@ class Foreground(nn.Module):
         distance = torch.minimum(crops.distance + _THICKENING_CELLS * is_thin, -_GATE_CELLS * is_hidden)
         crops = crops._replace(across=crops.across + turn_of(objects)[:, None, None], distance=distance)
 
-        # How fast the places change from pixel to pixel chooses the mipmaps.
+        # How fast the coordinates change from pixel to pixel chooses the mipmaps.
         left, top, right, bottom = CROP
         sides_per_cell = horizon.new_tensor([(right - left) / CROP_SIZE[1], (bottom - top) / CROP_SIZE[0]])
         cells_px = objects.box[:, 2:] * FOCAL_LENGTH * size[1] * sides_per_cell

@@ -1,4 +1,4 @@
-"""Carries the places on the ground from frame to frame, and paints markings and curbs on it.
+"""Carries the texture coordinates of the ground from frame to frame, and paints markings and curbs on it.
 
 The ground is a plane, so a few numbers place all of it: how far the car has come, and the course of the road as a parabola. They
 move with the camera, and the course is slowly corrected toward the network's prediction. Textures and markings follow that course.

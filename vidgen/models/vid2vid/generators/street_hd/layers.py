@@ -1,4 +1,4 @@
-"""Draws objects from their places, and lays them over one another.
+"""Draws objects from their object coordinates, and lays them over one another.
 
 Objects cover little of a frame, so they are drawn in blocks of pixels, and only in the blocks that they touch. A block shows its
 nearest few objects.
@@ -16,8 +16,8 @@ from vidgen.models.kernels.formulas import Values, clamp, jitable, maximum, wher
 from vidgen.models.vid2vid.generators.street_hd import grids
 from vidgen.models.vid2vid.generators.street_hd.background import is_one_of
 from vidgen.models.vid2vid.generators.street_hd.catalog import CROP, CROP_SIZE, FOCAL_LENGTH, GROUND, Surface
-from vidgen.models.vid2vid.generators.street_hd.places import Crops, Objects, is_solid, shaded
-from vidgen.models.vid2vid.generators.street_hd.textures import Places, Textures
+from vidgen.models.vid2vid.generators.street_hd.object_coordinates import Crops, Objects, is_solid, shaded
+from vidgen.models.vid2vid.generators.street_hd.textures import TextureCoordinates, Textures
 
 BLOCK_PX = 8
 NUM_LAYERS = 3
@@ -72,7 +72,7 @@ def draw(textures: Textures | None, sheet: Sheet, surfaces: Tensor, image: Tenso
     """Draw the objects of N frames over a background with its flow. Their shadows are black, and partly opaque.
 
     Args:
-        textures: None draws the places as a checkerboard.
+        textures: None draws the coordinates as a checkerboard.
         surfaces: int64 [N,H,W], of the background. Its poles hide all objects but plates, and only its ground takes shadows.
     """
     count, height, width = surfaces.shape
@@ -111,9 +111,9 @@ def _pixels(textures: Textures | None, sheet: Sheet, owners: Tensor, angles: Ten
     *fields, step_across, step_down = _sampled(sheet.maps, owners[:, None], across, down)
     crop = Crops(*fields)
     styles = sheet.objects.style[owners, None].expand_as(across)
-    places = Places(styles, crop.across, crop.down.clamp(0.0, BOTTOM), step_across, step_down)
+    coordinates = TextureCoordinates(styles, crop.across, crop.down.clamp(0.0, BOTTOM), step_across, step_down)
     paints = sheet.objects.paint[owners].T[..., None]
-    colors = places.as_colors() if textures is None else shaded(textures(places), paints, crop.gain, crop.sheen)
+    colors = coordinates.as_colors() if textures is None else shaded(textures(coordinates), paints, crop.gain, crop.sheen)
 
     is_hidden = (behind == Surface.POLE) & is_solid(styles)
     cover, opacity = coverage(

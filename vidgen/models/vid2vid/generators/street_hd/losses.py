@@ -38,7 +38,7 @@ from vidgen.models.vid2vid.generators.street_hd import grids
 from vidgen.models.vid2vid.generators.street_hd.background import is_one_of
 from vidgen.models.vid2vid.generators.street_hd.catalog import CELL_PX, KIND_NAMES, KINDS, MIN_DISPARITY, UPRIGHT, Family, Surface
 from vidgen.models.vid2vid.generators.street_hd.geometry import Geometry
-from vidgen.models.vid2vid.generators.street_hd.places import Crops, Objects, shaded, turn_of
+from vidgen.models.vid2vid.generators.street_hd.object_coordinates import Crops, Objects, shaded, turn_of
 from vidgen.models.vid2vid.generators.street_hd.textures import Textures
 from vidgen.types import Losses
 
@@ -185,7 +185,7 @@ def objects_of(truth: Truth) -> Objects:
 
 
 def portrait_losses(crops: Crops, textures: Textures, truth: Truth) -> Losses:
-    """Compare the maps of N objects with their portraits. The textures learn at the true places, so that they stay sharp."""
+    """Compare the maps of N objects with their portraits. The textures learn at the true coordinates, so that they stay sharp."""
     objects, maps = objects_of(truth), torch.stack(crops, dim=1)
     opacity, shadow = F.avg_pool2d(truth["cover"], 4).unbind(1)
     distance = F.avg_pool2d(truth["distances"], 4)[:, 0]

@@ -3,7 +3,7 @@
 geometry     glimpses: depth, motion, lanes and boxes against the renderer's truth
 sequences    the same along eight frames with a segmenter's errors, while it reads its own last prediction
 textures     swatches: the background's textures against flat views of the renderer's surfaces
-objects      portraits: places, outlines, shadows and textures of single objects
+objects      portraits: coordinates, outlines, shadows and textures of single objects
 frames       the shading, against real frames
 clips        the shading and the occlusion mask, also against the image and temporal discriminators
 mask         sequences: the occlusion mask, against what it would have drawn from label maps without errors

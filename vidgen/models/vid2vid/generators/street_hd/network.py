@@ -74,7 +74,7 @@ class StreetNetwork(nn.Module):
 
     Args:
         classes: what `catalog.class_of` gives for each label.
-        carries_places: False finds the places anew in every frame, which shows what carrying them achieves.
+        carries_places: False finds the texture coordinates anew in every frame, which shows what carrying them achieves.
         follows_outlines: see `Foreground`.
     """
 
@@ -152,11 +152,11 @@ class StreetNetwork(nn.Module):
         mask = torch.sigmoid(logits) if fixed_mask is None else torch.full_like(logits, fixed_mask)
         return Blending(torch.where(grids.per_video(picture.is_new, mask) | (is_inside == 0), 1.0, mask), logits)
 
-    def places(self, picture: Picture, estimate: SceneEstimate, confirmed: ConfirmedTracks, chances: Tensor) -> Tensor:
-        """Show the places of a picture's background and objects as checkerboards."""
+    def checkerboards(self, picture: Picture, estimate: SceneEstimate, confirmed: ConfirmedTracks, chances: Tensor) -> Tensor:
+        """Show the texture coordinates of a picture's background and objects as checkerboards."""
         surfaces, size = picture.surfaces, (picture.surfaces.shape[1], picture.surfaces.shape[2])
         layout = background.layout_of(perception.scenery_of(estimate.memory, chances, size[1]), _shares_of(surfaces), size[0])
-        image = background.places_of(surfaces, layout).as_colors().transpose(0, 1)
+        image = background.coordinates_of(surfaces, layout).as_colors().transpose(0, 1)
         return layers.draw(None, self._sheet(estimate, confirmed, chances, size), surfaces, image, picture.flow).image
 
     def _sheet(self, estimate: SceneEstimate, confirmed: ConfirmedTracks, chances: Tensor, size: tuple[int, int]) -> Sheet:

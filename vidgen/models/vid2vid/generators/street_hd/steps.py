@@ -76,7 +76,7 @@ def explanation_of(network: StreetNetwork, scene: Scene, picture: Picture, mask:
     nearness = grids.resized((picture.disparity / _NEAR_DISPARITY).clamp(0, 1).sqrt(), frame.shape[2:])
     return {
         "depth": (2 * nearness - 1).expand_as(frame),
-        "places": network.places(picture, scene.estimate, scene.confirmed, scene.chances),
+        "places": network.checkerboards(picture, scene.estimate, scene.confirmed, scene.chances),
         "background": picture.background,
         "foreground": picture.image - (1 - picture.opacity) * picture.background,
         "flow": flow_colors(picture.flow),

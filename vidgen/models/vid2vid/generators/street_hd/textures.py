@@ -29,7 +29,7 @@ _STEPS = 127
 """A compact model file stores texels as bytes, with so many steps from 0 to 1."""
 
 
-class Places(NamedTuple):
+class TextureCoordinates(NamedTuple):
     """Where some pixels lie in an atlas. All five tensors have the same shape.
 
     Attributes:
@@ -77,9 +77,9 @@ class Textures(nn.Module):
         lefts = itertools.accumulate(widths[:-1], initial=0)
         self.register_buffer("regions", torch.tensor([list(lefts), list(widths)], dtype=torch.float32), persistent=False)
 
-    def forward(self, places: Places) -> Tensor:
-        """Look up places of the shape [h,w]; returns [C,h,w]."""
-        return sample_atlas(self.mipmaps(), self.regions.float(), self.num_halvings, *places)
+    def forward(self, coordinates: TextureCoordinates) -> Tensor:
+        """Look up coordinates of the shape [h,w]; returns [C,h,w]."""
+        return sample_atlas(self.mipmaps(), self.regions.float(), self.num_halvings, *coordinates)
 
     def finest(self, texture: Tensor, across: Tensor, down: Tensor) -> Tensor:
         """Do the same without mipmaps, which is enough for pixels as small as the texels, and much faster to train."""

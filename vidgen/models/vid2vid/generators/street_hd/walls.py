@@ -1,4 +1,4 @@
-"""Carries the places on houses, trees and fences from frame to frame.
+"""Carries the texture coordinates of houses, trees and fences from frame to frame.
 
 Walls are upright, so each of the three layers needs only a few numbers for each column of the frame: its disparity, the meters
 along the wall, and the height of its top. They move with the camera, and are slowly corrected toward the network's prediction. A

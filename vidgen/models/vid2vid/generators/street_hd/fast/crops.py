@@ -1,6 +1,6 @@
-"""The places on objects, without running the network for plates.
+"""Object coordinates, without running the network for plates.
 
-About half of all objects are plates, and they have the same places in every pose.
+About half of all objects are plates, and they have the same coordinates in every pose.
 """
 
 from __future__ import annotations
@@ -11,11 +11,11 @@ from torch import Tensor
 from vidgen.models.networks.derived import derived
 from vidgen.models.networks.layers import is_plain_inference
 from vidgen.models.vid2vid.generators.street_hd.catalog import CROP_SIZE, STYLE_KINDS
-from vidgen.models.vid2vid.generators.street_hd.places import Crops, Objects, PlaceNetwork, is_solid
+from vidgen.models.vid2vid.generators.street_hd.object_coordinates import Crops, ObjectCoordinateNetwork, Objects, is_solid
 
 
-def crops_of(network: PlaceNetwork, objects: Objects, outline: Tensor) -> Crops:
-    """See `PlaceNetwork.forward`."""
+def crops_of(network: ObjectCoordinateNetwork, objects: Objects, outline: Tensor) -> Crops:
+    """See `ObjectCoordinateNetwork.forward`."""
     if not is_plain_inference():
         crops: Crops = network(objects, outline)
         return crops
@@ -27,7 +27,7 @@ def crops_of(network: PlaceNetwork, objects: Objects, outline: Tensor) -> Crops:
     return Crops(*maps)
 
 
-def _of_each_style(network: PlaceNetwork) -> Tensor:
+def _of_each_style(network: ObjectCoordinateNetwork) -> Tensor:
     """Return the maps [C,len(STYLE_KINDS),*CROP_SIZE] of all styles in some pose."""
     styles = torch.arange(len(STYLE_KINDS), device=network.styles.weight.device)
     ones = network.styles.weight.new_ones(len(styles), 4)

@@ -30,7 +30,7 @@ from vidgen.models.vid2vid.generators.street_hd.layers import (
     overlaps_crop,
     premultiplied,
 )
-from vidgen.models.vid2vid.generators.street_hd.places import is_solid, lit_texel
+from vidgen.models.vid2vid.generators.street_hd.object_coordinates import is_solid, lit_texel
 from vidgen.models.vid2vid.generators.street_hd.textures import Textures
 
 _NUM_PIXELS = BLOCK_PX**2
@@ -59,7 +59,7 @@ class _Objects(NamedTuple):
     is_solid: Any
 
 
-class _Places(NamedTuple):
+class _Positions(NamedTuple):
     """Where the pixels of a frame lie: see `grids.positions` and `Sheet.on_cylinder`. The last two are for the blocks."""
 
     x: Any
@@ -115,39 +115,39 @@ def covered(textures: Textures, sheet: Sheet, surfaces: Tensor, image: Tensor, f
     )
     for n in range(count):
         own = _Objects(*(field.unflatten(0, (count, -1))[n] for field in objects))
-        places = _Places(x, y[:, 0], angles, drops[n], block_angles, block_drops[n])
-        _draw(derived(textures, packed), own, places, surfaces[n], Covered(*(planes[n] for planes in result)))
+        positions = _Positions(x, y[:, 0], angles, drops[n], block_angles, block_drops[n])
+        _draw(derived(textures, packed), own, positions, surfaces[n], Covered(*(planes[n] for planes in result)))
     return result
 
 
 @Kernel
 def _draw(
-    rows: tuple[int, int], mipmaps: Mipmaps, objects: _Objects, places: _Places, surfaces: np.ndarray, result: Covered
+    rows: tuple[int, int], mipmaps: Mipmaps, objects: _Objects, positions: _Positions, surfaces: np.ndarray, result: Covered
 ) -> None:
-    num_rows, num_columns = places.block_drops.shape
+    num_rows, num_columns = positions.block_drops.shape
     pairs, fields = np.empty((2, 2, _NUM_PIXELS), np.float32), np.empty((_NUM_FIELDS, _NUM_PIXELS), np.float32)
     block = _Block(pairs[0], fields, np.empty(_NUM_PIXELS, np.int32), pairs[1], lookups_for(mipmaps, _NUM_PIXELS))
     depths = np.empty(num_columns, np.int64)
     owners = np.empty((num_columns, NUM_LAYERS), np.uint32)
     for row in range(rows[0], num_rows, rows[1]):
-        _find_owners(objects, places, row, owners, depths)
+        _find_owners(objects, positions, row, owners, depths)
         for column in range(num_columns):
             for depth in range(depths[column] - 1, -1, -1):
                 corner = np.uint32(BLOCK_PX * row), np.uint32(BLOCK_PX * column)
-                _read_crop(objects, owners[column, depth], places, surfaces, corner, block)
+                _read_crop(objects, owners[column, depth], positions, surfaces, corner, block)
                 _paint(mipmaps, objects, owners[column, depth], block)
-                _lay_over(objects, owners[column, depth], places, corner, block, result)
+                _lay_over(objects, owners[column, depth], positions, corner, block, result)
 
 
 @jitable
-def _find_owners(objects: _Objects, places: _Places, row: int, owners: np.ndarray, depths: np.ndarray) -> None:
+def _find_owners(objects: _Objects, positions: _Positions, row: int, owners: np.ndarray, depths: np.ndarray) -> None:
     """List the nearest objects that may touch each block of a row, and count them; see `layers._touched_blocks`."""
     for column in range(len(depths)):
         depths[column] = 0
     for owner in range(len(objects.boxes)):
         box = _four(objects.boxes, owner)
         for column in range(len(depths) if objects.opacity[owner] > 0.0 else 0):
-            across, down = in_crop(box, places.block_angles[column], places.block_drops[row, column])
+            across, down = in_crop(box, positions.block_angles[column], positions.block_drops[row, column])
             is_wanted = overlaps_crop(box, across, down, np.float32(len(depths))) and depths[column] < NUM_LAYERS
             if is_wanted and _interpolated(objects.inside_px, owner, _cells_around(across, down), 0) > -REACH_PX:
                 owners[column, depths[column]] = owner
@@ -156,13 +156,17 @@ def _find_owners(objects: _Objects, places: _Places, row: int, owners: np.ndarra
 
 @jitable
 def _read_crop(
-    objects: _Objects, owner: int, places: _Places, surfaces: np.ndarray, corner: tuple[int, int], block: _Block
+    objects: _Objects, owner: int, positions: _Positions, surfaces: np.ndarray, corner: tuple[int, int], block: _Block
 ) -> None:
     """Find where the pixels of a block lie in an object's crop, and interpolate its maps there."""
     box, maps, (shares, fields, behind, _, _) = _four(objects.boxes, owner), objects.maps, block
     for pixel in range(_NUM_PIXELS):
         row, column = corner[0] + pixel // BLOCK_PX, corner[1] + pixel % BLOCK_PX
-        shares[0, pixel], shares[1, pixel], behind[pixel] = places.angles[column], places.drops[row, column], surfaces[row, column]
+        shares[0, pixel], shares[1, pixel], behind[pixel] = (
+            positions.angles[column],
+            positions.drops[row, column],
+            surfaces[row, column],
+        )
     for pixel in range(_NUM_PIXELS):
         shares[0, pixel], shares[1, pixel] = in_crop(box, shares[0, pixel], shares[1, pixel])
     for pixel in range(_NUM_PIXELS):
@@ -178,8 +182,8 @@ def _paint(mipmaps: Mipmaps, objects: _Objects, owner: int, block: _Block) -> No
     left, width = objects.regions[owner, 0], objects.regions[owner, 1]
     for pixel in range(_NUM_PIXELS):
         down = clamp(fields[_DOWN, pixel], 0.0, BOTTOM)
-        place = fields[_ACROSS, pixel], down, fields[_STEP_ACROSS, pixel], fields[_STEP_DOWN, pixel]
-        aim(mipmaps, lookups, pixel, left, width, place)
+        coordinates = fields[_ACROSS, pixel], down, fields[_STEP_ACROSS, pixel], fields[_STEP_DOWN, pixel]
+        aim(mipmaps, lookups, pixel, left, width, coordinates)
     read(mipmaps, lookups, _NUM_PIXELS)
 
     opacity, cell_px, is_solid = objects.opacity[owner], objects.cell_px[owner], objects.is_solid[owner]
@@ -197,7 +201,9 @@ def _paint(mipmaps: Mipmaps, objects: _Objects, owner: int, block: _Block) -> No
 
 
 @jitable
-def _lay_over(objects: _Objects, owner: int, places: _Places, corner: tuple[int, int], block: _Block, result: Covered) -> None:
+def _lay_over(
+    objects: _Objects, owner: int, positions: _Positions, corner: tuple[int, int], block: _Block, result: Covered
+) -> None:
     """Lay what `_paint` has drawn over a block of the frame."""
     motion, colors, (image, flow, opacities) = _four(objects.motions, owner), block.lookups.colors, result
     for pixel in range(_NUM_PIXELS):
@@ -207,7 +213,7 @@ def _lay_over(objects: _Objects, owner: int, places: _Places, corner: tuple[int,
             opacities[0, row, column] = over(opacity, opacities[0, row, column], opacity)
             for channel in range(3):
                 image[channel, row, column] = over(colors[channel, pixel], image[channel, row, column] + 1.0, opacity) - 1.0
-            moved = flow_at(motion, places.x[column], places.y[row])
+            moved = flow_at(motion, positions.x[column], positions.y[row])
             for axis in range(2):
                 flow[axis, row, column] = over(cover * moved[axis], flow[axis, row, column], cover)
 

@@ -17,9 +17,9 @@ from vidgen.models.vid2vid.generators.street_hd.background import (
     SIZES_M,
     Columns,
     Layout,
+    coordinates_on_ground,
+    coordinates_on_wall,
     lit,
-    place_on_ground,
-    place_on_wall,
     with_curbs,
     with_gaps,
 )
@@ -184,8 +184,8 @@ def _draw_walls(
     above_horizon = tables.above_horizon[row]
     for pixel in range(len(columns)):
         plane, is_house = Columns(0, got[2, pixel], got[3, pixel], got[4, pixel], got[5, pixel]), surfaces[pixel] == Surface.HOUSE
-        place = place_on_wall(plane, got[6, pixel], is_house, above_horizon, got[7, pixel], np.float32(width))
-        aim(mipmaps, lookups, pixel, got[0, pixel], got[1, pixel], place)
+        coordinates = coordinates_on_wall(plane, got[6, pixel], is_house, above_horizon, got[7, pixel], np.float32(width))
+        aim(mipmaps, lookups, pixel, got[0, pixel], got[1, pixel], coordinates)
 
     read(mipmaps, lookups, len(columns))
     for pixel in range(len(columns)):
@@ -214,8 +214,8 @@ def _draw_ground(
         left[pixel], width[pixel] = tables.columns[surface, 0, 0], tables.columns[surface, 0, 1]
         length_m[pixel], width_m[pixel] = tables.sizes_m[surface, 0], tables.sizes_m[surface, 1]
     for pixel in range(len(columns)):
-        place = place_on_ground(ground_at(ground, x[pixel]), tables.paint, length_m[pixel], width_m[pixel])
-        aim(mipmaps, lookups, pixel, left[pixel], width[pixel], place)
+        coordinates = coordinates_on_ground(ground_at(ground, x[pixel]), tables.paint, length_m[pixel], width_m[pixel])
+        aim(mipmaps, lookups, pixel, left[pixel], width[pixel], coordinates)
 
     read(mipmaps, lookups, len(columns))
     for pixel in range(len(columns)):

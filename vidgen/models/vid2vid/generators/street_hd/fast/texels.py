@@ -89,9 +89,9 @@ def lookups_for(mipmaps: Mipmaps, count: int) -> Lookups:
 
 
 @jitable
-def aim(mipmaps: Mipmaps, lookups: Lookups, pixel: int, left: float, width: float, place: tuple[float, ...]) -> None:
-    """Note where a pixel lies, given the region of its texture and the last four fields of `Places`; see `sample_atlas`."""
-    across, down, step_across, step_down = place
+def aim(mipmaps: Mipmaps, lookups: Lookups, pixel: int, left: float, width: float, coordinates: tuple[float, ...]) -> None:
+    """Note where a pixel lies, given the region of its texture and the other fields of `TextureCoordinates`."""
+    across, down, step_across, step_down = coordinates
     (num_rows, num_columns), (height, whole_width) = mipmaps.words.shape, mipmaps.sides
     column, right = between(in_copies(across, step_across, left, width, whole_width, mipmaps.reduction), num_columns)
     row, lower = between(in_copies(down, step_down, 0.0, height, height, mipmaps.reduction), num_rows)

@@ -1,7 +1,7 @@
-"""The network that finds the places on an object: for each cell of its crop, where that lies in the object's texture.
+"""The network that predicts object coordinates: for each cell of an object's crop, where that lies in its texture.
 
-A vehicle's places follow from its style and its pose alone, so it stays rigid however its labels tremble. A figure also reads the
-phase of its steps, and in some models its outline.
+A vehicle's coordinates follow from its style and its pose alone, so it stays rigid however its labels tremble. A figure also reads
+the phase of its steps, and in some models its outline.
 
 Source: Wang et al., "Normalized Object Coordinate Space for Category-Level 6D Object Pose and Size Estimation", CVPR 2019.
 """
@@ -28,7 +28,7 @@ _NUM_HARMONICS = 6
 _CODE_WIDTH = 128
 _WIDTHS = (48, 48, 32)
 """At an eighth, a quarter and half of the crop's size."""
-_PLACE_UNIT, _DISTANCE_UNIT, _LIGHT_UNIT = 0.2, 3.0, 0.3
+_COORDINATE_UNIT, _DISTANCE_UNIT, _LIGHT_UNIT = 0.2, 3.0, 0.3
 """These keep the network's raw results near 1."""
 UNTRAINED_LEVEL = 0.4
 """Texels of 0 are dark gray, which suits the underside that no portrait shows."""
@@ -56,7 +56,7 @@ class Crops(NamedTuple):
     """Maps of objects, each with the same shape.
 
     Attributes:
-        across, down: the place in the object's texture. Across a round one, it counts from the side that faces the camera.
+        across, down: the object coordinates. Across a round object, they count from the side that faces the camera.
         distance: cells inside the object's edge; negative outside.
         shadow: the share of the light that it takes from the ground.
         gain, sheen: the light on it, and what its surface mirrors.
@@ -77,7 +77,7 @@ class _OnCrops(nn.Conv2d):
         super().__init__(in_channels, out_channels, side, stride, padding=(side - stride) // 2)
 
 
-class PlaceNetwork(nn.Module):
+class ObjectCoordinateNetwork(nn.Module):
     """See the module."""
 
     def __init__(self) -> None:
@@ -116,8 +116,8 @@ class PlaceNetwork(nn.Module):
         # Only the edge has detail at the full size of the crop.
         shift, drop, distance, shadow, gain, sheen = planes.enlarge(smooth, 2).unbind(1)
         return Crops(
-            across=0.5 + across[:, 0] / 2 + _PLACE_UNIT * shift,
-            down=0.5 + down[:, 0] + _PLACE_UNIT * drop,
+            across=0.5 + across[:, 0] / 2 + _COORDINATE_UNIT * shift,
+            down=0.5 + down[:, 0] + _COORDINATE_UNIT * drop,
             distance=_DISTANCE_UNIT * distance + F.pixel_shuffle(subpixels, 2)[:, 0] / 2,
             shadow=torch.sigmoid(3 * shadow - 2),
             gain=1 + _LIGHT_UNIT * gain,
@@ -131,7 +131,7 @@ def object_textures() -> Textures:
 
 
 def turn_of(objects: Objects) -> Tensor:
-    """Return what to add to `Crops.across` for a place in the texture, [M]."""
+    """Return what to add to `Crops.across` for its texture coordinate, [M]."""
     return objects.view / math.tau * of_kinds(objects.style, [kind.is_round for kind in KINDS])
 
 

@@ -102,6 +102,7 @@ def _differences(first: Path, second: Path) -> list[float]:
 @click.option("--plain", is_flag=True, help="Also run this version with VIDGEN_KERNELS=0.")
 @click.option("--repeats", default=2, type=click.IntRange(1))
 def main(names: tuple[str, ...], before: str, demo: Path | None, precision: str, plain: bool, repeats: int) -> None:
+    """Compare the named workloads, or all of them."""
     with checkout(before) as tree, tempfile.TemporaryDirectory() as temporary:
         scratch, earlier = Path(temporary), Version("before", tree)
         versions = [earlier, Version("now", REPOSITORY), *[Version("plain", REPOSITORY, has_kernels=False)] * plain]

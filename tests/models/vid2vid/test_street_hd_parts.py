@@ -140,10 +140,8 @@ def followed(*frames, is_labeled=True):
 
 
 def casts(frames, look_ahead):
-    every, chosen = (
-        list(followed(*frames)),
-        [ConfirmedTracks.of_table(torch.zeros(1, tracks.NUM_TRACKS, track_management.NUM_FIELDS))],
-    )
+    every = list(followed(*frames))
+    chosen = [ConfirmedTracks.of_table(torch.zeros(1, tracks.NUM_TRACKS, track_management.NUM_FIELDS))]
     for time in range(len(frames)):
         chosen.append(
             track_management.choose(every[time : time + 1 + look_ahead], chosen[-1], torch.tensor([time == 0]), look_ahead, 0.05)
@@ -301,9 +299,8 @@ def test_a_texture_is_blurred_only_in_the_direction_in_which_pixels_are_large():
     across = ((torch.arange(64) + 0.5) / 64)[None]
     small, large, first = torch.full_like(across, 1 / 64), torch.full_like(across, 1 / 4), torch.zeros(1, 64, dtype=torch.int64)
     assert stripes()(TextureCoordinates(first, across + 3, across, small, large)).abs().min() > 0.49
-    assert (
-        stripes()(TextureCoordinates(first, across, across, large, small)).abs().max() < 1e-5
-    )  # and its neighbor does not bleed in
+    blurred = stripes()(TextureCoordinates(first, across, across, large, small))
+    assert blurred.abs().max() < 1e-5  # and its neighbor does not bleed in
 
 
 def test_textures_load_from_bytes_and_forget_their_earlier_mipmaps():

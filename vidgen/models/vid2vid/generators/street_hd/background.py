@@ -219,9 +219,8 @@ def coordinates_of(surfaces: Tensor, layout: Layout) -> TextureCoordinates:
     upright = coordinates_on_wall(column, aside_px, is_house, layout.above_horizon, layout.eaves, width)
 
     length_m, width_m = (column.across.new_tensor(sides_m)[surfaces] for sides_m in zip(*SIZES_M, strict=True))
-    flat = coordinates_on_ground(
-        ground_at(layout.rows, grids.middles(width, surfaces.device)), layout.road.paint, length_m, width_m
-    )
+    on_ground = ground_at(layout.rows, grids.middles(width, surfaces.device))
+    flat = coordinates_on_ground(on_ground, layout.road.paint, length_m, width_m)
     is_ground = is_one_of(surfaces, GROUND)
     return TextureCoordinates(column.texture.long(), *(torch.where(is_ground, *both) for both in zip(flat, upright, strict=True)))
 

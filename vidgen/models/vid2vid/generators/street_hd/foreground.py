@@ -83,9 +83,8 @@ class Foreground(nn.Module):
         step_down = F.pad(crops.down.diff(dim=1), (0, 0, 1, 0)).abs() / cells_px[:, 1, None, None]
         maps = torch.stack([*crops, step_across, step_down]).flatten(1, 2)[None]
         cell_px = (cells_px[:, 0] * cells_px[:, 1]).sqrt()
-        return Sheet(
-            objects, confirmed.is_drawn.flatten(), maps, cell_px, horizon, _motions(confirmed, estimate.camera).flatten(0, 1)
-        )
+        motions = _motions(confirmed, estimate.camera).flatten(0, 1)
+        return Sheet(objects, confirmed.is_drawn.flatten(), maps, cell_px, horizon, motions)
 
 
 def objects_of(confirmed: ConfirmedTracks, chances: Tensor) -> Objects:

@@ -134,9 +134,8 @@ class StreetNetwork(nn.Module):
             image, flow, opacity = fast.covered(
                 self.foreground.textures, sheet, surfaces, drawn, grids.resized(size[1] * coarse_flow, size)
             )
-        hints = torch.cat(
-            [grids.nearest(opacity, shares.shape[2:]), F.interpolate(estimate.label_residuals, scale_factor=2)], dim=1
-        )
+        residuals = F.interpolate(estimate.label_residuals, scale_factor=2)
+        hints = torch.cat([grids.nearest(opacity, shares.shape[2:]), residuals], dim=1)
         return Picture(
             image, drawn, flow, opacity, surfaces, shading.gains, disparity[:, None], shading.features, hints, estimate.is_new
         )

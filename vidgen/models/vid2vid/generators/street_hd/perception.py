@@ -45,7 +45,7 @@ class SceneEstimate(NamedTuple):
         log_nearest: see `Geometry`.
         occluders: [N,2,h,w], the probability that upright scenery shows, and its log disparity.
         figures: [N,1,2h,2w], the share of the labels of people and two-wheelers.
-        label_residuals: [N,2,h,w], how far the labels differ from the surfaces that the network sees now, and from those that it saw last.
+        label_residuals: [N,2,h,w], how far the labels differ from the surfaces that the network sees now, and saw last.
     """
 
     memory: Memory

@@ -162,11 +162,8 @@ def _read_crop(
     box, maps, (shares, fields, behind, _, _) = _four(objects.boxes, owner), objects.maps, block
     for pixel in range(_NUM_PIXELS):
         row, column = corner[0] + pixel // BLOCK_PX, corner[1] + pixel % BLOCK_PX
-        shares[0, pixel], shares[1, pixel], behind[pixel] = (
-            positions.angles[column],
-            positions.drops[row, column],
-            surfaces[row, column],
-        )
+        shares[0, pixel], shares[1, pixel] = positions.angles[column], positions.drops[row, column]
+        behind[pixel] = surfaces[row, column]
     for pixel in range(_NUM_PIXELS):
         shares[0, pixel], shares[1, pixel] = in_crop(box, shares[0, pixel], shares[1, pixel])
     for pixel in range(_NUM_PIXELS):

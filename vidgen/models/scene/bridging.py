@@ -47,8 +47,8 @@ class _Area:
         return np.asarray(self.shape.box.reshape(2, 2).mean(axis=0))
 
     @property
-    def side(self) -> int:
-        return max(self.shape.mask.shape)
+    def side(self) -> float:
+        return math.sqrt(self.num_pixels)
 
 
 class BridgedMasks:
@@ -74,7 +74,8 @@ class BridgedMasks:
             share = (index - end.index) / (start.index - end.index) if start is not end else 0
             center = end.center + share * (start.center - end.center)
             drift = min(_MAX_DRIFT_SIDES, _DRIFT_SIDES_PER_FRAME * min(abs(index - end.index), abs(start.index - index)))
-            for area in (end, start):
+            # A much larger start has joined a neighbor, whose shape does not belong on this path.
+            for area in (end, start) if _MIN_RETURNING_SHARE * start.num_pixels <= end.num_pixels else (end,):
                 _stamp(mask, area.shape.mask, center, math.ceil(drift * area.side))
         return mask
 

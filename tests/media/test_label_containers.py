@@ -272,9 +272,10 @@ def test_footage_and_overlays_are_called_so(tmp_path, container, opacity, cause,
     assert hint in caught.value.hint
 
 
-def test_ids_of_an_unknown_table_get_a_warning_or_an_error(tmp_path, caplog):
-    read(folder(tmp_path / "few", np.uint8([3, 1, 5, 4, 0, 2, 8, 9])[MAPS]))
-    assert "read as the model's class ids, but then there is hardly any road at the bottom" in caplog.text
+def test_ids_of_an_unknown_table_are_refused(tmp_path):
+    with pytest.raises(InputError, match="by the model's table there is hardly any road at the bottom") as caught:
+        read(folder(tmp_path / "few", np.uint8([3, 1, 5, 4, 0, 2, 8, 9])[MAPS]))
+    assert "`label_encoding` classes.csv" in caught.value.hint
     with pytest.raises(InputError, match="label id"):
         read(folder(tmp_path / "many", 40 + 3 * MAPS))
 

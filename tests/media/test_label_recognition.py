@@ -67,9 +67,18 @@ def test_ids_that_the_model_also_has_are_not_misread_and_one_line_says_so(caplog
     assert all(record.once for record in caplog.records)
 
 
-def test_odd_maps_keep_the_table_of_the_model_and_a_stray_id_is_an_error():
-    for ids in (street("camvid")[::-1], street("camvid")[:30], np.zeros((8, 8), np.uint8)):
-        assert np.array_equal(as_camvid(ids), ids)
+def test_maps_that_show_no_street_need_a_stated_table_unless_the_model_has_its_own_classes():
+    camvid = labels.named("camvid")
+    private = labels.LabelTable((*camvid.names[:7], "wall", *camvid.names[8:]), camvid.colors, camvid.values)
+    for ids in (street("camvid")[::-1], street("camvid")[:30]):
+        with pytest.raises(InputError, match="the label table of its ids is unknown"):
+            as_camvid(ids)
+        assert np.array_equal(as_camvid(ids, camvid), ids)
+        assert np.array_equal(LabelReader(private).read(Frame(ids, 0, "map")), ids)
+
+
+def test_a_blank_map_keeps_the_table_of_the_model_and_a_stray_id_is_an_error():
+    assert not as_camvid(np.zeros((8, 8), np.uint8)).any()
     stray = street("camvid")
     stray[5, 5] = 12
     with pytest.raises(InputError, match="label id 12 at row 5"):

@@ -48,6 +48,10 @@ _NUMBERED = re.compile(r"(class|id) \d+")
 """The names of classes that nobody has named."""
 
 
+class UnknownIdsError(InputError):
+    """The ids of some label maps make no street by any known table."""
+
+
 def sample_frames(source: FrameSource) -> list[Frame]:
     """A few frames from all over a clip; blank ones, with which recordings start, only if all are."""
     frames = [next(iter(source))]
@@ -340,6 +344,7 @@ class LabelReader:
 
         Raises:
             InputError: several tables are possible, and the model's is none of them.
+            UnknownIdsError: see `_doubt_own_ids`.
         """
         has_own_ids = self._own.values is not None and is_street(self._own.names)
         if is_street(self._own.names) and (ids := _ids_of(frames[0])) is not None and are_ids_blended(ids):
@@ -350,8 +355,7 @@ class LabelReader:
         own = ranked.readings.get(OWN_TABLE)
         if ranked.best is None:
             if fits and own is not None:
-                why = own.objection or "its classes have unusual places and sizes"
-                log.warning("%s: read as the model's class ids, but then %s; if that is wrong, set a label encoding", where, why)
+                self._doubt_own_ids(own, where, "no other known table makes a street of them", "cityscapes")
             return None
         best = ranked.readings[ranked.best]
         if fits and own is not None and _is_good_enough(own, best):
@@ -363,9 +367,9 @@ class LabelReader:
             return None
         if ranked.best == OWN_TABLE:
             return None
-        if fits and best.num_regions < _LEAST_CLASSES:  # too few to overrule the model's table silently
+        if fits and own is not None and best.num_regions < _LEAST_CLASSES:  # too few to overrule the model's table silently
             if ranked.rivals:
-                log.warning("%s: read as the model's class ids; if it uses another label table, set a label encoding", where)
+                self._doubt_own_ids(own, where, "they are too few to choose among the other tables", ranked.best)
                 return None
             log.warning(
                 "%s: guessed the label table %s from few classes; for the model's class ids, set the label encoding to 'ids'",
@@ -379,6 +383,22 @@ class LabelReader:
                 hint=f"say which it is, as in `label_encoding` {names[0]}, or give a table file",
             )
         return _Choice(ranked.best, labels.named(ranked.best))
+
+    def _doubt_own_ids(self, own: Reading, where: str, about_others: str, example: str) -> None:
+        """Deal with ids that the model's table has, but that make no street by it.
+
+        Raises:
+            UnknownIdsError: the model has the classes of a data set of drives. With a table of its own, it may show anything.
+        """
+        why = own.objection or "its classes have unusual places and sizes"
+        if not any(self._own.names[: len(names)] == names for names in (labels.named(name).names for name in labels.NAMES)):
+            log.warning("%s: read as the model's class ids, but then %s; if that is wrong, set a label encoding", where, why)
+            return
+        raise UnknownIdsError(
+            f"{where}: the label table of its ids is unknown: by the model's table {why}, and {about_others}",
+            hint=f"name their table, as in `label_encoding` {example}, or give `label_encoding` classes.csv, a file with the "
+            "columns name,id and rows such as road,1; `label_encoding` ids takes them for the model's own",
+        )
 
     def _mapping(self, choice: _Choice, frames: Sequence[Frame], where: str) -> np.ndarray | None:
         """The model's class for each class of a table, and last for none; None if they are the same. Says what becomes of them."""

@@ -12,6 +12,7 @@ from contextlib import closing
 from dataclasses import replace
 from fractions import Fraction
 from functools import cached_property, partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import cv2
@@ -107,6 +108,7 @@ class StreetModel(Model):
         frames: Video | FrameSource | None = None,
         depth: Video | FrameSource | None = None,
         keep_plans: bool = False,
+        first_frames: str | Path | Model | None = None,
         start: str | None = None,
         end: str | None = None,
         frame_rate: Fraction | None = None,
@@ -131,7 +133,8 @@ class StreetModel(Model):
 
         # A folder takes the frame rate of the video that it belongs to.
         own = open_frames(frame_rate or FOLDER_FRAME_RATE)
-        inputs = super().open(where, start=start, end=end, frame_rate=frame_rate if own is None else own.frame_rate, **opening)
+        rate = frame_rate if own is None else own.frame_rate
+        inputs = super().open(where, first_frames=first_frames, start=start, end=end, frame_rate=rate, **opening)
         main = inputs.main
         if own is not None and main.has_clock and not own.has_clock:
             own = open_frames(main.frame_rate)

@@ -7,10 +7,10 @@ import numpy as np
 import pytest
 
 from tests.app.studio import test_jobs
-from tests.app.studio.test_edits import finish
+from tests.app.studio.test_edits import finish, until
 from tests.app.studio.test_jobs import assert_command_makes, bundle, dropped, flickering
 from tests.media_clips import write_clip
-from vidgen.app.studio.jobs import Job
+from vidgen.app.studio.jobs import Job, Stopped
 from vidgen.app.studio.projects import Projects
 from vidgen.media import images
 
@@ -78,6 +78,25 @@ def test_corrected_frames_are_told_from_thumbnails(client):
     change = change_of(client, dropped(client, {"shot.mkv": shot, "shot_2.png": graded(2), "shot_12.png": graded(12)}))
     assert change["reasons"][0] == "you corrected frames 2, 12 of 16"
     assert [side["frames"] for side in change["sides"]] == [2, 2]
+
+
+@pytest.mark.long
+def test_a_stopped_training_of_a_pair_is_continued(client, folder, monkeypatch):
+    name = dropped(client, {"clean.mkv": clip("a.mkv"), "noisy.mkv": clip("b.mkv", gain=0.5)})["id"]
+    call = Job.call
+
+    def stopped_after_a_step(job, arguments):
+        call(job, [*arguments, "--stop-after", "0.001s"])
+        raise Stopped
+
+    with monkeypatch.context() as patch:
+        patch.setattr(Job, "call", stopped_after_a_step)
+        shorten_trainings(patch)
+        client.send("POST", f"/{name}/change/learn", {})
+        until(lambda: client.get(f"/{name}").json["job"]["state"] == "stopped")
+    shorten_trainings(monkeypatch)
+    assert any("resuming from step 1 of 4" in line for line in finish(client, name, "change/learn", {})["job"]["lines"])
+    assert not list((folder / name).rglob("checkpoints"))
 
 
 def test_a_stored_change_opens_even_if_its_corrected_clip_was_deleted(client, folder):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import re
 from pathlib import Path
 from typing import Any
@@ -27,6 +28,8 @@ from vidgen.system import durable
 
 _SMOOTHING_OF_STROKES = 0.5
 """The model of painted strokes translates each frame alone."""
+_UNFINISHED = ".learning-"
+"""How the run folder of a pair begins. It is hidden, so that backups and the list of files leave it out."""
 _GUESSED = "no name says which video is the original; swap them if this is backward"
 _RECIPE = re.compile(r" \(\w+/\w+\)$")
 """The name of a configuration, at the end of a reason."""
@@ -88,7 +91,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
 
     @app.post("/api/projects/{name}/change/learn")
     def learn(name: str, body: TrainingTime) -> dict[str, Any]:
-        """Train a new model, and make a result of the original clip with it. The `draft` of the job has the training time."""
+        """Train a model, or resume a stopped one, and apply it to the original clip. The job's `draft` has the training time."""
         project = studio.projects.get(name)
         change = Change.of(project)
         command = [*_training_command(project, change), *option("time-limit", f"{decimal(body.minutes)}m"), *_threads(studio)]
@@ -155,16 +158,19 @@ def _threads(studio: Studio) -> list[Word]:
 
 
 def _learn_from_pair(studio: Studio, project: Project, job: Job, change: Change, command: list[Word]) -> None:
-    """Keep only the weights and the comparison of the run, since another training starts anew."""
+    """Keep only the weights and the comparison of a run that ends. One that is stopped waits, and the same pair resumes it."""
+    pair = hashlib.sha256(str([(side.name, version_of(side)) for side in _sides(project, change)]).encode()).hexdigest()
+    run = project.folder / f"{_UNFINISHED}{pair[:12]}"
+    job.call([*command, "-o", run])
+    comparison = dict(job.result["comparison"])
+    picture = Path(comparison.pop("picture")).read_bytes()
     with durable.scratch_folder(project.folder) as scratch:
-        job.call([*command, "-o", scratch / "run"])
-        comparison = dict(job.result["comparison"])
-        picture = Path(comparison.pop("picture")).read_bytes()
-        write_slim(scratch / "model.safetensors", *read_card(scratch / "run"))
+        write_slim(scratch / "model.safetensors", *read_card(run))
         content = (scratch / "model.safetensors").read_bytes()
     learned = Learned(number=_next_number(project), comparison=comparison)
     durable.write_bytes(_model_path(project, learned).with_suffix(".png"), picture)
     _keep_model(project, change, learned, content)
+    durable.operations.remove(run)
     job.draft = None
     _apply(studio, project, job, learned, change.source or "")
 

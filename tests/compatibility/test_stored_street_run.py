@@ -10,7 +10,7 @@ import torch
 
 from tests.compatibility.stored_jobs import generator_changes
 from tests.stored import run
-from vidgen.training.settings import as_started, load_run_config, with_given_network
+from vidgen.training.settings import load_run_config, stated_keys, with_given_network, with_values_of
 
 STORED = Path(__file__).parents[1] / "fixtures" / "stored"
 
@@ -53,6 +53,6 @@ def test_its_configuration_means_resnet18_for_a_new_run_only():
     stored = load_run_config(Path("run/config.yaml"), [])
     new = load_run_config(Path(shutil.copy("run/config.yaml", "mine.yaml")), [])
     assert new.model.features.network == "resnet18"
-    assert as_started(new.model, stored.model, []).features.network == "efficientnet_lite0"
+    assert with_values_of(stored, new, stated_keys(new)).model.features.network == "efficientnet_lite0"
     given = load_run_config(Path("mine.yaml"), ["train.pretrained={efficientnet_lite0: lite0.pth}"])
     assert with_given_network(given).model.features.network == "efficientnet_lite0"

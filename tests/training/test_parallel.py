@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from tests import tiny
-from vidgen.training import execution, parallel
+from vidgen.training import execution, parallel, replacing
 from vidgen.training import train as command
 from vidgen.training.run import Folder
 
@@ -30,7 +30,7 @@ def test_a_run_is_cleared_only_when_every_process_has_read_what_it_was(tmp_path:
 
     monkeypatch.setattr(parallel, "wait_for_all", noted("all are here", parallel.wait_for_all))
     monkeypatch.setattr(execution, "check_same_run", noted("read", execution.check_same_run))
-    monkeypatch.setattr(Folder, "clear", noted("clear", Folder.clear))
+    monkeypatch.setattr(replacing, "set_aside", noted("clear", replacing.set_aside))
     monkeypatch.setattr(Folder, "write_config", noted("write", Folder.write_config))
     command.train(config, out, steps=1, sets=["train.checkpoint_every_steps=100"])
     assert events[events.index("read") :] == ["read", "all are here", "clear", "write", "all are here"]

@@ -1,7 +1,6 @@
 """A plan follows from the survey, the initial model and the options alone, and a run keeps it."""
 
 import json
-import re
 import shutil
 from pathlib import Path
 
@@ -9,11 +8,13 @@ import pytest
 
 import vidgen
 from tests.folder_layouts import COLOR, GRAY, OTHER, STILLS, THIRD, graded, of_several_sizes, write_layout
+from tests.paired_scenes import panning
 from vidgen.app import cli
+from vidgen.errors import InputError
 from vidgen.models.vid2vid.settings import Config
 from vidgen.models.vid2vid.settings.paired import PairedSettings
 from vidgen.system.config import dump
-from vidgen.training.plan import EarlierRun, InitialModel, Request, plan
+from vidgen.training.plan import Configuration, EarlierRun, InitialModel, Origin, Request, plan
 from vidgen.training.run import Folder
 from vidgen.training.settings import load_run_config
 from vidgen.training.survey import survey
@@ -27,11 +28,11 @@ def in_tmp_path(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def earlier_run(settings, old_keys=lambda text: text) -> EarlierRun:
+def earlier_run(settings, old_keys=lambda text: text, origin=None) -> EarlierRun:
     file = Path("run/config.yaml")
     (file.parent / "checkpoints").mkdir(parents=True)
     file.write_text(old_keys(dump(settings)))
-    return EarlierRun(load_run_config(file, []), file, has_checkpoint=True)
+    return EarlierRun(load_run_config(file, []), file, origin or Origin())
 
 
 def test_a_plan_reads_no_clip():
@@ -71,21 +72,23 @@ def test_a_run_that_read_its_folder_otherwise_resumes_as_it_began(files, source,
 
 
 def test_a_run_keeps_the_values_that_its_included_configuration_had():
-    def as_written_then(text: str) -> str:
-        return re.sub(r" *(follows_outlines|sequence_steps|mask_steps): .*\n", "", text)
+    name = "vid2vid/street_hd"
+    earlier = earlier_run(load_run_config(Path(name), ["model.generator.object_steps=2001"]), origin=Origin(name))
+    now = Configuration(load_run_config(Path(name), []), name)
+    assert plan(now, Request(), earlier=earlier).settings.model_dump() == earlier.settings.model_dump()
+    assert plan(now, Request(["model.generator.mask_steps=10"]), earlier=earlier).settings.model.generator.mask_steps == 10
+    assert plan(Configuration(now.settings, "another"), Request(), earlier=earlier).settings.model.generator.object_steps != 2001
 
-    recipe = Path("vid2vid/street_hd")
-    then = load_run_config(recipe, ["model.generator.geometry_steps=4500", "model.generator.object_steps=2000"])
-    earlier = earlier_run(then, as_written_then)
-    once = plan(load_run_config(recipe, []), Request(), earlier=earlier).settings
-    assert once.model_dump() == earlier.settings.model_dump()
 
-    shutil.rmtree("run")
-    twice = plan(load_run_config(recipe, []), Request(), earlier=earlier_run(once)).settings
-    assert twice.model_dump() == once.model_dump()
+def test_a_run_follows_the_keys_that_its_own_file_changes_adds_or_drops_and_no_others():
+    def configuration(train: str) -> Configuration:
+        Path("mine.yaml").write_text(f"model: {{kind: pix2pix}}\ndata: {{root: data}}\ntrain: {train}")
+        return Configuration(load_run_config(Path("mine.yaml"), []))
 
-    sets = ["model.generator.object_steps=10"]
-    assert plan(load_run_config(recipe, sets), Request(sets), earlier=earlier).settings.model.generator.object_steps == 10
+    started = plan(configuration("{seed: 4, keep_checkpoints: 7}"), Request())
+    earlier = earlier_run(started.settings.with_train(batch_size=3), origin=started.origin)  # as if that had been the default
+    now = plan(configuration("{keep_checkpoints: 8, sample_frames: 2}"), Request(), earlier=earlier).settings.train
+    assert (now.seed, now.keep_checkpoints, now.sample_frames, now.batch_size) == (0, 8, 2, 3)
 
 
 def test_a_given_direction_is_never_replaced_by_that_of_an_earlier_run():
@@ -98,31 +101,53 @@ def test_an_earlier_run_keeps_its_held_out_pairs():
     found = survey(write_layout(Path("data"), UNNAMED))
     new = plan(found, Request()).settings
     earlier = earlier_run(new, lambda text: text.replace("    holds_out_typical: true\n", ""))
-    for subject in (found, new):
+    for subject in (found, Configuration(load_run_config(Path("vid2vid/paired"), []))):
         assert not plan(subject, Request(), earlier=earlier).settings.data.paired_video.holds_out_typical
     assert new.data.paired_video.holds_out_typical
 
 
-@pytest.mark.parametrize(
-    ("content", "reminders"),
-    [('{"format": "plan 1", "reasons": ["a"], "warnings": ["b"], "reminders": ["b"]}', ["b"]), ("{", []), ("[]", [])],
-)
-def test_a_stored_plan_is_read_and_a_damaged_one_stops_no_run(content, reminders):
+@pytest.mark.parametrize("content", ['{"format": "plan 1", "reasons": ["a"], "warnings": ["b"], "reminders": ["b"]}', "{", "[]"])
+def test_a_plan_without_an_origin_stops_no_run(content):
     Path("plan.json").write_text(content)
-    assert Folder(Path()).read_reminders() == reminders
+    assert Folder(Path()).read_origin() == Origin()
 
 
 @pytest.mark.long
-def test_an_unknown_direction_is_told_before_and_after_the_training_and_after_resuming(capsys):
+@pytest.mark.parametrize("more", [[], ["--dry-run"], ["--upscale", "2"]])
+def test_an_unknown_direction_is_refused_with_a_command_for_each(more, capsys):
     write_layout(Path("data"), UNNAMED)
-    command = "vidgen train data/night --target data/day"
-    assert cli.main(["train", "data", "-o", "run", "--steps", "1", *(f"--set={each}" for each in SMALL)]) == 0
-    assert capsys.readouterr().err.count(command) == 2
-    assert "data/day into data/night" in json.loads(Path("run/plan.json").read_text())["reasons"][0]
-    assert cli.main(["train", "-o", "run", "--resume", "--steps", "2"]) == 0
-    assert capsys.readouterr().err.count(command) == 1
-    assert cli.main([*command.split()[1:], "-o", "run", "--overwrite", "--steps", "1", *(f"--set={each}" for each in SMALL)]) == 0
-    assert "--target" not in capsys.readouterr().err
+    assert cli.main(["train", "data", "-o", "run", "--steps", "1", *more]) == 2
+    assert "vidgen train data/night --target data/day" in capsys.readouterr().err
+    assert not Path("run").exists()
+
+
+@pytest.mark.long
+def test_a_run_learns_from_corrected_pairs_and_resumes_with_them():
+    frames = panning(16)
+    write_layout(Path("data"), {"input/{}.png": frames[:13], "target/{}.png": graded(frames[3:])})
+    assert vidgen.train("data", "run", sets=SMALL, steps=1)["comparison"]["result_psnr"] > 25
+    assert "data/input into data/target" in json.loads(Path("run/plan.json").read_text())["reasons"][0]
+    assert [part.offset for part in load_run_config(Path("run/config.yaml"), []).data.alignment[""]] == [-3]
+    assert vidgen.train("data", "run", sets=SMALL, steps=2)["comparison"]["result_psnr"] > 25
+
+
+@pytest.mark.long
+def test_unrelated_pairs_are_refused_unless_the_user_vouches_for_them():
+    write_layout(Path("data"), {"input/{}.png": OTHER, "target/{}.png": COLOR})
+    with pytest.raises(InputError, match="do not match") as caught:
+        vidgen.train("data", "run", sets=SMALL, steps=1)
+    assert not Path("run").exists()
+    assert vidgen.train("data", "run", sets=[*SMALL, caught.value.hint.split()[-1]], steps=1)["steps"] == 1
+
+
+@pytest.mark.long
+def test_unusable_validation_data_are_refused_before_the_training():
+    files = {"train/input/{}.png": GRAY, "train/target/{}.png": COLOR, "val/input/{}.png": GRAY, "val/target/{}.png": COLOR}
+    sorted((write_layout(Path("data"), files) / "val/target").iterdir())[1].write_bytes(b"no image")
+    with pytest.raises(InputError, match="the validation data cannot be used") as caught:
+        vidgen.train("data", "run", steps=1)
+    assert not Path("run").exists()
+    assert vidgen.train("data", "run", sets=[caught.value.hint.split()[-1]], steps=1)["steps"] == 1
 
 
 @pytest.mark.long

@@ -15,7 +15,7 @@ import torch
 import vidgen
 from vidgen.app.cli import main
 from vidgen.data.street import Street
-from vidgen.errors import InputError
+from vidgen.errors import ConfigError, InputError
 from vidgen.media.images import write_png
 from vidgen.media.label_names import nearest_classes
 from vidgen.media.labels import named
@@ -60,11 +60,12 @@ def test_nvidias_folders_are_read_with_or_without_instances(tmp_path: Path, capl
 
 
 @pytest.mark.long
-def test_ids_of_another_table_get_a_warning_with_advice_that_works(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+def test_ids_of_another_table_are_refused_with_advice_that_works(tmp_path: Path) -> None:
     sets = [write_nvidia_layout(tmp_path / "data", "camvid"), *SMALL]
     shutil.rmtree(tmp_path / "data/train_inst")
-    assert vidgen.train(RECIPE, tmp_path / "misnamed", sets=sets, steps=1)["steps"] == 1
-    sets += shlex.split(re.search("have the ids of camvid.*`set` (.*)", caplog.text)[1])
+    with pytest.raises(ConfigError, match="have the ids of camvid") as caught:
+        vidgen.train(RECIPE, tmp_path / "run", sets=sets, steps=1)
+    sets += shlex.split(caught.value.hint.partition("`set` ")[2])
     for steps in (1, 2):  # the same call resumes
         assert vidgen.train(RECIPE, tmp_path / "run", sets=sets, steps=steps)["steps"] == steps
     model = vidgen.load(tmp_path / "run")

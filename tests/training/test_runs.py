@@ -332,10 +332,8 @@ def test_a_run_replaces_the_one_it_starts_from_and_a_crash_loses_no_weights(quic
         patch.setattr("vidgen.training.run.Folder.write_config", lambda *_: 1 / 0)
         with pytest.raises(ZeroDivisionError):
             train(quick_config, folder, steps=1, init=link, overwrite=True)
-    assert not (folder / "checkpoints").exists()
     train(quick_config, folder, steps=1, init=link, overwrite=True)
     assert _weights(folder) == _weights(tmp_path / "elsewhere")
-    assert (folder / checkpoints.PREVIOUS).is_file()
 
 
 @pytest.mark.parametrize("stored", ["$RUN", "/where/it/was"])

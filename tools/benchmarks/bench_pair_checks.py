@@ -1,4 +1,4 @@
-"""Count how often the check of paired video names a fault rightly, and how often it doubts sound pairs.
+"""Count how often the check of paired video corrects or refuses a fault, and how often it doubts sound pairs.
 
 Real clips are changed in five ways, and each pair is then spoiled in several ways. Thresholds are chosen on the `tuning` clips, and
 every third clip is only `judged`. With --frames, the time and memory of surveying and checking so many pairs are measured instead.
@@ -18,6 +18,7 @@ import tempfile
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from pathlib import Path
 
 import cv2
@@ -28,10 +29,9 @@ from vidgen.media.frames import open_source
 from vidgen.media.images import write_png
 from vidgen.media.imaging.conditions import resize_image
 from vidgen.media.sources import ArraySource
-from vidgen.training.data.sequences import Sequence
+from vidgen.training.data.sequences import Sequence, with_alignment
 from vidgen.training.survey import survey
 from vidgen.training.survey.pair_checks import check_pairs
-from vidgen.training.survey.scenes import show_same_scene
 
 NUM_FRAMES, NUM_SPARE_FRAMES = 24, 12
 _NUM_FILES, _NUM_SHOT_FRAMES = 50, 4
@@ -76,42 +76,49 @@ def spoiled(clip: np.ndarray, other: np.ndarray) -> Iterator[tuple[str, np.ndarr
     yield "offset of 1 frame", clip[1:], "input is 1 frame behind"
     yield "offset of 12 frames", clip[12:], "input is 12 frames behind"
     yield "2 frames dropped", np.delete(clip, [14, 15], axis=0), "frame 1[345] on: the input is 2 frames behind"
-    yield "shift", moved(clip, shift=(-3, 4)), "frame 0 on: the target is shifted by about x=-3, y=4 pixels$"
-    yield "zoom of 3 %", moved(clip, zoom=1.03), r"frame 0 on: the target is zoomed by about \+(2\.[6-9]|3\.[0-4]) %$"
+    yield "shift", moved(clip, shift=(-3, 4)), "frame 0 on: the target is shifted by about x=-3, y=4 pixels;"
+    yield "zoom of 3 %", moved(clip, zoom=1.03), r"frame 0 on: the target is zoomed by about \+(2\.[6-9]|3\.[0-4]) %;"
     yield "another clip", other, "frame 0 on: .* hardly any edges"
 
 
 def count_reports(clips: dict[str, np.ndarray], *, is_verbose: bool) -> None:
-    """Print for each fault how many pairs got a warning, how many the right report, and how many counted as one scene."""
+    """Print for each fault how many pairs are corrected, refused or passed, and how many are then learned from rightly.
+
+    That means that the targets which training gets have at least 30 dB against the true ones, or 25 dB after a zoom.
+    """
     counts: dict[str, Counter[str]] = {}
     others = [*list(clips.values())[1:], next(iter(clips.values()))]
     for (name, clip), other in zip(clips.items(), others, strict=True):
-        faults = list(spoiled(clip, other))
+        faults, truth = list(spoiled(clip, other)), ArraySource(clip[:NUM_FRAMES], name="truth")
         for change in CHANGES:
             given = ArraySource(change(clip[:NUM_FRAMES]), name="input")
             for fault, targets, expected in faults:
-                target = ArraySource(targets[:NUM_FRAMES], name="target")
-                report = " ".join(check_pairs([Sequence(name, target, {"input": given}, 0, NUM_FRAMES)]))
-                is_right, is_one_scene = bool(re.search(expected, report)), show_same_scene([(given, target)])
-                found = Counter(pairs=1, warned=bool(report), right=is_right, one_scene=is_one_scene is True)
-                counts.setdefault(fault, Counter()).update(found)
-                if is_verbose and (not is_right or is_one_scene == (fault == "another clip")):
-                    print(f"{name}, {change.__name__}, {fault}: one scene: {is_one_scene}; {report}", flush=True)
-    print("| fault | pairs | warned | reported rightly | taken for one scene |\n|---|---|---|---|---|")
+                pair = Sequence(name, ArraySource(targets[:NUM_FRAMES], name="target"), {"input": given}, 0, NUM_FRAMES)
+                found = check_pairs([pair])
+                report, kinds = " ".join(doubt.text for doubt in found.doubts), {doubt.kind for doubt in found.doubts}
+                outcome = "refused" if "fault" in kinds else "corrected" if "correctable" in kinds else "passed"
+                parts = with_alignment([replace(pair, inputs={"input": truth})], found.alignment)
+                scores = [min(50, cv2.PSNR(*(frame.pixels for frame in each.values()))) for part in parts for each in part.frames()]
+                is_sound = outcome != "refused" and min(scores) >= (25 if "zoom" in fault else 30)
+                is_named = bool(re.search(expected, report))
+                counts.setdefault(fault, Counter()).update({"pairs": 1, outcome: 1, "sound": is_sound, "named": is_named})
+                if is_verbose and not is_sound and (outcome, fault) != ("refused", "another clip"):
+                    print(f"{name}, {change.__name__}, {fault}: {outcome}, {min(scores, default=0):.0f} dB; {report}", flush=True)
+    print("| fault | pairs | corrected | refused | passed | learned rightly | named exactly |\n|---|---|---|---|---|---|---|")
     for fault, count in counts.items():
-        print(f"| {fault} | {count['pairs']} | {count['warned']} | {count['right']} | {count['one_scene']} |")
+        print("|", fault, *(f"| {count[key]}" for key in ("pairs", "corrected", "refused", "passed", "sound", "named")), "|")
 
 
 def count_wrong_clips(clips: dict[str, np.ndarray]) -> None:
-    """Print how often a clip with a wrong target is named among three sound ones, and how often it is named with its own."""
+    """Print how often a clip with a wrong target is refused among three sound ones, and how often with its own."""
     counts: Counter[str] = Counter()
     shots = [clip[:_NUM_SHOT_FRAMES] for clip in clips.values()]
     for change, number in itertools.product(CHANGES, range(len(shots))):
         own, wrong, *others = (shots[(number + step) % len(shots)] for step in range(5))
         for case, target in (("wrong", wrong), ("sound", own)):
             pairs = [_pair("odd", change(own), target), *(_pair("other", change(shot), shot) for shot in others)]
-            counts[case] += any("odd" in doubt for doubt in check_pairs(pairs))
-    print(f"one clip in four is named: {counts['wrong']} wrong and {counts['sound']} sound ones of {len(CHANGES) * len(shots)}")
+            counts[case] += any(doubt.kind == "fault" for doubt in check_pairs(pairs).doubts)
+    print(f"one clip in four is refused: {counts['wrong']} wrong and {counts['sound']} sound ones of {len(CHANGES) * len(shots)}")
 
 
 def _pair(name: str, given: np.ndarray, target: np.ndarray) -> Sequence:
@@ -135,7 +142,7 @@ def time_survey(data: Path, num_frames: int) -> None:
         started = time.process_time()
         clips = survey(root).sequences
         surveyed = time.process_time()
-        print(*check_pairs(clips), sep="\n")
+        print(*check_pairs(clips).doubts, sep="\n")
     seconds = f"survey {surveyed - started:.1f}, check {time.process_time() - surveyed:.1f} CPU seconds"
     print(f"{num_frames} pairs: {seconds}; peak memory {resource.getrusage(resource.RUSAGE_SELF).ru_maxrss >> 10} MB")
 

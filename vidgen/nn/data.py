@@ -22,6 +22,7 @@ from vidgen.training.data.clips import Clips
 from vidgen.training.data.sequences import find_sequences
 from vidgen.training.data.settings import DataSettings
 from vidgen.training.survey import find_split
+from vidgen.training.survey.doubts import refuse_faults
 
 log = logging.getLogger(__name__)
 
@@ -134,7 +135,7 @@ def _targets_alone(settings: DataSettings) -> DataSettings:
 
 def _settings(root: Path, split: str, size: tuple[int, int] | None, fit: str, cache_mb: int) -> DataSettings:
     layout = find_split(root, split)
-    for doubt in filter(None, (*layout.doubts, layout.direction_doubt)):
+    for doubt in refuse_faults(filter(None, (*layout.doubts, layout.direction_doubt))):
         log.warning("%s", doubt)
     values = layout.data.model_dump(mode="json")
     values |= {"fit": fit, "cache_mb": cache_mb}

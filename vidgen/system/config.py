@@ -46,7 +46,6 @@ class Settings(pydantic.BaseModel):
 
     Attributes:
         earlier_defaults: for keys whose default has changed, what stored files without them mean.
-        earlier_recipe: what an included configuration used to set, for keys that it sets differently now.
         renamed: old keys, which still work, and their current names; keys of subsections are written with a dot.
     """
 
@@ -54,7 +53,6 @@ class Settings(pydantic.BaseModel):
         extra="forbid", frozen=True, validate_default=True, allow_inf_nan=False, use_attribute_docstrings=True
     )
     earlier_defaults: ClassVar[Mapping[str, Any]] = {}
-    earlier_recipe: ClassVar[Mapping[str, Any]] = {}
     renamed: ClassVar[Mapping[str, str]] = {}
 
     @pydantic.field_validator("*", mode="after")

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from vidgen.errors import Terminated
 from vidgen.models.weights.model_file import ModelCard
 from vidgen.system.threads import in_order
-from vidgen.training import parallel, run
+from vidgen.training import parallel, replacing, run
 from vidgen.training.data.clips import Clips
 from vidgen.training.held_out import HeldOut
 from vidgen.training.loop import Groups, Trainer
@@ -79,6 +79,8 @@ class Driver:
         batches = in_order(batch_of, numbers, 0 if self.clips is None else self.settings.data.workers)
         with closing(batches), self._stop.listening(), recorder.recording(trainer):
             trainer.run(lambda step: next(batches), observer)
+        if trainer.progress.step >= trainer.total_steps and parallel.rank() == 0:
+            replacing.discard_replaced(self.folder)
 
     def raise_if_signaled(self, advice: str = "run the same command to resume") -> None:
         """Pass on the signal that ended the training, if any, as `Terminated` or `KeyboardInterrupt`."""

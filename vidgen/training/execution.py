@@ -12,29 +12,26 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from vidgen.errors import CheckpointError, ConfigError, InputError
+from vidgen.errors import CheckpointError, ConfigError
 from vidgen.media import paths
 from vidgen.models.networks.references import KeptFootage
-from vidgen.models.translators.base import Translator
 from vidgen.models.weights import checkpoints
 from vidgen.models.weights.checkpoints import Checkpoint
-from vidgen.models.weights.files import Weights
 from vidgen.models.weights.model_file import ModelCard, start_from
 from vidgen.system.platforms import quoted
 from vidgen.system.progress import duration
-from vidgen.training import parallel, run
+from vidgen.training import parallel, replacing, run
 from vidgen.training import settings as run_settings
 from vidgen.training.comparison import compare
 from vidgen.training.data.clips import Clips
 from vidgen.training.data.excerpts import footage_of
 from vidgen.training.data.paired_clips import PairedClips
-from vidgen.training.data.sequences import find_sequences, validation_of
+from vidgen.training.data.sequences import find_sequences
 from vidgen.training.driver import Driver
 from vidgen.training.held_out import HeldOut
 from vidgen.training.loop import Groups, Trainer, stage_of
 from vidgen.training.plan import Plan
 from vidgen.training.preparation import Prepared, checks_pairs
-from vidgen.training.recorder import sample_batches
 from vidgen.training.resuming import check_same_classes, check_same_networks, check_same_run
 from vidgen.training.run import Folder
 from vidgen.training.settings import RunSettings
@@ -87,8 +84,7 @@ def execute(planned: Plan, prepared: Prepared, folder: Folder, control: Control)
         if isinstance(clips, PairedClips):
             card = replace(card, working_space=clips.working_space)
         driver = Driver(folder, settings, trainer, card, pace, limit, clips)
-        with folder.locked() if parallel.rank() == 0 else nullcontext():
-            # A run that is overwritten stays until the new one is ready to start: `init` may turn out to be unusable.
+        with replacing.guarding(folder) if parallel.rank() == 0 else nullcontext():
             found = None if control.overwrite else folder.newest_checkpoint(log.warning if parallel.rank() == 0 else None)
             if found is None:
                 _start(driver, clips, planned, control)
@@ -127,30 +123,29 @@ def _explain_time(forecast: Forecast) -> None:
 
 
 def _start(driver: Driver, clips: Clips, planned: Plan, control: Control) -> None:
-    """Give a new run its first weights, and write its settings in place of whatever run the folder held."""
+    """Give a new run its first weights, and write its settings. A run that the folder held waits until this one is complete."""
     folder, settings, trainer = driver.folder, driver.settings, driver.trainer
     if control.resume:
         raise CheckpointError(f"{folder.path}: no checkpoint to resume from")
     if folder.is_run and not control.overwrite:  # stopped before its first checkpoint: start the same run again
         check_same_run(folder, settings, clips, trainer.stages, 0)
-    own_weights = None if settings.train.init is None else _start_from(Path(settings.train.init), driver)
+    if settings.train.init is not None:
+        _start_from(Path(settings.train.init), driver)
     trainer.calibrate(_calibration(trainer, clips))
     _keep_footage(driver, clips)
     parallel.wait_for_all()  # other processes may still be reading files of a stopped run
     if parallel.rank() == 0:
-        folder.clear(own_weights)
+        replacing.set_aside(folder)
         folder.write_config(settings)
-        if planned.reasons:
-            folder.write_plan(planned)
+        folder.write_plan(planned)
 
 
-def _start_from(model: Path, driver: Driver) -> Weights | None:
-    """Load initial weights. Return them if they lie in the run's own folder, which is about to be cleared."""
+def _start_from(model: Path, driver: Driver) -> None:
+    """Load initial weights."""
     weights, path = checkpoints.find_weights(model)
     anew = start_from(driver.trainer.translator, driver.card, weights, path)
     if parallel.rank() == 0:
         log.info("starting from %s%s", path, f"; these parts start from scratch: {paths.few(anew, 8)}" if anew else "")
-    return weights if driver.folder.holds(path) else None
 
 
 def _keep_footage(driver: Driver, clips: Clips) -> None:
@@ -192,20 +187,6 @@ def _calibration(trainer: Trainer, clips: Clips) -> Iterator[Batch]:
         yield clips.excerpt(index, frame, 1, 0).map(trainer.runtime.place)
 
 
-def _sample_clips(settings: RunSettings, clips: Clips, translator: Translator[Any]) -> Clips:
-    """The clips that samples show: validation data if they are usable, or else those of the training."""
-    try:
-        if settings.train.sample_every_steps and (data := validation_of(run_settings.data_as_learned(settings))):
-            sequences = [found for found in find_sequences(data) if found.num_frames > translator.num_past_frames]
-            if sequences:
-                shown = clips.for_validation(data, sequences)
-                sample_batches(shown, settings.train.sample_frames, translator.num_past_frames)
-                return shown
-    except InputError as error:
-        log.warning("samples show training data, since the validation data cannot be used: %s", error)
-    return clips
-
-
 def _train(driver: Driver, prepared: Prepared, control: Control) -> None:
     """Take steps until the schedule ends or the run is stopped."""
     settings, trainer, clips = driver.settings, driver.trainer, prepared.clips
@@ -219,8 +200,7 @@ def _train(driver: Driver, prepared: Prepared, control: Control) -> None:
     held_out = None
     if settings.data.held_out is not None:
         held_out = HeldOut(settings.data, clips, networks=trainer.networks, inputs=driver.card.inputs)
-    samples = _sample_clips(settings, clips, trainer.translator)
-    driver.train(groups_of, stop_after_seconds=stop_after_seconds, samples=samples, held_out=held_out)
+    driver.train(groups_of, stop_after_seconds=stop_after_seconds, samples=prepared.samples, held_out=held_out)
     if control.requeue and not parallel.is_started_by_torchrun():
         run.check_is_complete(trainer.progress.step, trainer.total_steps)
     driver.raise_if_signaled(f"resume with: vidgen train -o {quoted(driver.folder.path)} --resume")
@@ -239,8 +219,6 @@ def _result(driver: Driver, clips: Clips) -> dict[str, Any]:
         return result
     if checks_pairs(driver.settings):
         result["comparison"] = _compared(driver, clips)
-    for reminder in driver.folder.read_reminders():
-        log.warning("once more: %s", reminder)
     return result
 
 

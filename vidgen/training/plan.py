@@ -6,15 +6,16 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from vidgen.models.runtime import Precision
 from vidgen.models.translators.settings import ModelConfig
 from vidgen.training import settings as run_settings
-from vidgen.training.recipes import Recipe, recipe_for
+from vidgen.training.recipes import LENGTH_KEYS, Recipe, recipe_for
 from vidgen.training.settings import RunSettings
 from vidgen.training.survey import Survey
+from vidgen.training.survey.doubts import Doubt
 
 
 @dataclass(frozen=True)
@@ -51,12 +52,32 @@ class InitialModel:
 
 
 @dataclass(frozen=True)
+class Configuration:
+    """A configuration file, read with the request's changes.
+
+    Attributes:
+        included: its name if it comes with vidgen.
+    """
+
+    settings: RunSettings
+    included: str | None = None
+
+
+@dataclass(frozen=True)
+class Origin:
+    """The configuration that a run was started from: its name if it is an included one, and the keys that it stated."""
+
+    included: str | None = None
+    keys: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True)
 class EarlierRun:
-    """The run that the folder holds already, unless it is to be overwritten."""
+    """The run with a checkpoint that the folder holds already, unless it is to be overwritten."""
 
     settings: RunSettings
     file: Path
-    has_checkpoint: bool
+    origin: Origin = Origin()
 
 
 @dataclass(frozen=True)
@@ -68,69 +89,85 @@ class Plan:
         is_new: whether a run starts. Otherwise it resumes, and keeps its schedule.
         reasons: of a new run on clips, what was chosen and why, a line each.
         warnings: what may not be as the user meant it.
-        reminders: the warnings to repeat when the training has ended.
+        faults: why the data must not be learned like this.
+        origin: what a later call is compared with, to tell the changes of the user.
     """
 
     settings: RunSettings
     is_new: bool
     reasons: tuple[str, ...] = ()
     warnings: tuple[str, ...] = ()
-    reminders: tuple[str, ...] = ()
+    faults: tuple[Doubt, ...] = ()
+    origin: Origin = Origin()
 
 
 def plan(
-    subject: Survey | Recipe | RunSettings, request: Request, initial: InitialModel | None = None, earlier: EarlierRun | None = None
+    subject: Survey | Recipe | Configuration,
+    request: Request,
+    initial: InitialModel | None = None,
+    earlier: EarlierRun | None = None,
 ) -> Plan:
     """Decide everything about a training.
 
     Args:
-        subject: the data to learn from, a recipe that was chosen for them, or a configuration with the request's changes.
+        subject: the data to learn from, a recipe that was chosen for them, or a configuration.
+        earlier: a run to resume. Nothing is decided again for it.
 
     Raises:
         ConfigError, InputError: the options or the initial model do not suit the data.
     """
-    is_new = earlier is None or (request.has_time_limit and not earlier.has_checkpoint)
-    if isinstance(subject, RunSettings):
-        recipe, settings = None, subject
+    if earlier is not None:
+        return Plan(_resumed(earlier, subject, request, initial), is_new=False)
+    if isinstance(subject, Configuration):
+        origin = Origin(subject.included, tuple(run_settings.stated_keys(subject.settings)))
+        return Plan(_completed(subject.settings, request), is_new=True, origin=origin)
+    recipe = final_recipe(subject, request, initial)
+    settings = _completed(recipe.settings(request.changes), request)
+    if not recipe.material:
+        return Plan(settings, is_new=True)
+    is_redirected = any(
+        change.partition("=")[0].strip() == "data.target" for change in request.sets
+    )  # the user has said what is learned
+    warnings = tuple(replace(recipe, direction_doubt=None).warnings(settings))
+    return Plan(settings, True, recipe.reasons(settings), warnings, () if is_redirected else recipe.faults)
+
+
+def _completed(settings: RunSettings, request: Request) -> RunSettings:
+    return run_settings.with_given_network(settings if request.init is None else settings.with_train(init=str(request.init)))
+
+
+def _resumed(
+    earlier: EarlierRun, subject: Survey | Recipe | Configuration, request: Request, initial: InitialModel | None
+) -> RunSettings:
+    """Return the stored settings with the user's changes. Whether the run can take those is checked when it is restored."""
+    if isinstance(subject, Configuration):
+        given = subject.settings
+        if subject.included is not None and subject.included == earlier.origin.included:  # only vidgen changes that file
+            settings = run_settings.load_run_config(earlier.file, request.changes)
+        else:
+            settings = run_settings.with_values_of(
+                earlier.settings, given, {*run_settings.stated_keys(given), *earlier.origin.keys}
+            )
+        settings = settings.with_train(**{key: getattr(given.train, key) for key in LENGTH_KEYS})
     else:
-        recipe = final_recipe(subject, request, initial, earlier)
-        settings = recipe.settings(request.changes)
-    if request.init is not None:
-        settings = settings.with_train(init=str(request.init))
-    settings = run_settings.with_given_network(settings)
-    if earlier is not None and not is_new:
-        return Plan(_as_started(settings, earlier.settings, request, keeps_fit=recipe is not None), is_new)
-    if recipe is None or not recipe.material:
-        return Plan(settings, is_new)
-    reminders = tuple(filter(None, [recipe.direction_doubt]))
-    return Plan(settings, is_new, recipe.reasons(settings), tuple(recipe.warnings(settings)), reminders)
+        settings = _recipe(subject, request, initial).as_started(earlier.settings, earlier.file).settings(request.changes)
+    if request.has_time_limit:
+        return settings.with_train(stretch=earlier.settings.train.stretch, stretch_from=earlier.settings.train.stretch_from)
+    return settings
 
 
-def final_recipe(
-    subject: Survey | Recipe, request: Request, initial: InitialModel | None = None, earlier: EarlierRun | None = None
-) -> Recipe:
-    """Return the recipe for some data. A run on them that has a checkpoint keeps its own."""
-    model, rows = (None, None) if initial is None else (initial.config, initial.rows)
-    recipe = subject
-    if isinstance(recipe, Survey):
-        recipe = recipe_for(recipe, texture=request.texture, initial=model, rows=rows, sets=request.sets)
-    if earlier is not None and earlier.has_checkpoint:
-        recipe = recipe.as_started(earlier.settings, earlier.file)
+def final_recipe(subject: Survey | Recipe, request: Request, initial: InitialModel | None = None) -> Recipe:
+    """Return the recipe of a new run on some data."""
+    recipe = _recipe(subject, request, initial)
     full = recipe.with_full_generator()
     if full == recipe:
         return recipe
-    models = (recipe.settings(request.changes).model, model, None if earlier is None else earlier.settings.model)
+    models = (recipe.settings(request.changes).model, None if initial is None else initial.config)
     return recipe if all("labeled_clips" in each.recipes() for each in models if each is not None) else full
 
 
-def _as_started(settings: RunSettings, before: RunSettings, request: Request, *, keeps_fit: bool) -> RunSettings:
-    """Return the settings for resuming a run, which may have begun with other defaults."""
-    model, data = (
-        run_settings.as_started(getattr(settings, part), getattr(before, part), request.sets) for part in ("model", "data")
-    )
-    if keeps_fit:  # earlier versions chose to crop
-        data = data.model_copy(update={"fit": before.data.fit})
-    settings = settings.model_copy(update={"model": model, "data": data})
-    if request.has_time_limit:
-        return settings.with_train(stretch=before.train.stretch, stretch_from=before.train.stretch_from)
-    return settings
+def _recipe(subject: Survey | Recipe, request: Request, initial: InitialModel | None) -> Recipe:
+    if isinstance(subject, Recipe):
+        return subject
+    model, rows = (None, None) if initial is None else (initial.config, initial.rows)
+    return recipe_for(subject, texture=request.texture, initial=model, rows=rows, sets=request.sets)

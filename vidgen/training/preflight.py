@@ -21,8 +21,6 @@ from vidgen.training.data.sequences import Sequence as Clip
 from vidgen.training.data.sequences import find_table, match_sequences
 from vidgen.training.settings import RunSettings, load_run_config
 
-log = logging.getLogger(__name__)
-
 _NUM_SAMPLED_MAPS = 12
 
 
@@ -47,7 +45,7 @@ def lacks_files(settings: RunSettings) -> bool:
 
 
 def find_problems(settings: RunSettings) -> list[VidgenError]:
-    """List the faults of the data and the missing weights files. A label table that does not fit only gives a warning."""
+    """List the faults of the data and the missing weights files."""
     found: list[VidgenError] = []
     try:
         data = match_sequences(settings.data)
@@ -60,7 +58,11 @@ def find_problems(settings: RunSettings) -> list[VidgenError]:
 
 
 def check_label_table(settings: RunSettings, sequences: Sequence[Clip], table: labels.LabelTable | None) -> None:
-    """Warn if the label maps clearly have the ids of another included table than the one that the settings name."""
+    """Compare the label maps with the table that the settings name.
+
+    Raises:
+        ConfigError: they clearly have the ids of another included table.
+    """
     data, stated = settings.data, settings.data.condition.labels
     if stated is None or table is None or data.layout or stated.table not in labels.NAMES or not is_street(table.names):
         return
@@ -77,7 +79,7 @@ def check_label_table(settings: RunSettings, sequences: Sequence[Clip], table: l
         ids = sorted({same_classes[label] for label in foreground if label in same_classes})
         changes.append(f'"model.generator.foreground_labels={ids}"')
     found = f"data.condition.labels.table: is {stated.table}, but the maps in {where} have the ids of {other}"
-    log.warning("%s, so the model learns wrong names for its classes; start a new run with `set` %s", found, " ".join(changes))
+    raise ConfigError(f"{found}, so the model would learn wrong names for its classes", hint=f"add `set` {' '.join(changes)}")
 
 
 def raise_all(problems: Sequence[VidgenError]) -> None:

@@ -14,7 +14,7 @@ import torch
 from flow.engines import Engine, create_engine
 from flow.engines import describe as describe_engine
 from flow.errors import FlowError
-from vidgen.errors import ConfigError, VidgenError
+from vidgen.errors import ConfigError, InputError, VidgenError
 from vidgen.media.labels import LabelTable
 from vidgen.models import translators
 from vidgen.models.networks.features import Vgg19Features
@@ -32,12 +32,15 @@ from vidgen.training.data.paired_clips import PairedClips
 from vidgen.training.data.reference_flow import CachedFlow, FlowFiles
 from vidgen.training.data.rendered_sources import Canvases
 from vidgen.training.data.sequences import Sequence as ClipSequence
-from vidgen.training.data.sequences import find_classes, find_sequences, find_table
+from vidgen.training.data.sequences import find_classes, find_sequences, find_table, validation_of, with_alignment
+from vidgen.training.data.settings import AlignedPart
 from vidgen.training.loop import Groups, LoopSettings
 from vidgen.training.plan import Plan
+from vidgen.training.recorder import sample_batches
 from vidgen.training.resuming import check_same_classes
 from vidgen.training.run import Folder
 from vidgen.training.settings import FlowSettings, RunSettings
+from vidgen.training.survey.doubts import refuse_faults
 from vidgen.training.survey.pair_checks import check_pairs
 from vidgen.training.timing import Pace, TimeLimit, measure
 from vidgen.types import Stage
@@ -56,7 +59,8 @@ class Prepared:
         settings: those of the plan, with the numbers that the model takes from the data.
         translator: for a dry run, without values.
         flow: the engine of the reference flow, if the model needs one.
-        doubts: what the check of paired video found, a line each.
+        samples: the clips that samples show.
+        doubts: what the check of paired video found and did about it, a line each.
     """
 
     settings: RunSettings
@@ -67,6 +71,7 @@ class Prepared:
     flow: Engine | None
     clips: Clips
     stages: tuple[Stage, ...]
+    samples: Clips
     doubts: tuple[str, ...] = ()
 
     @property
@@ -109,16 +114,20 @@ class Prepared:
 
 
 def prepare(planned: Plan, folder: Folder, runtime: Runtime, *, dry_run: bool) -> Prepared:
-    """Say what was planned, check the data of a new run, and build the model and its clips.
+    """Say what was planned, check and correct the data of a new run, and build the model and its clips.
 
     Raises:
         VidgenError: the data or a pretrained network cannot be used; the message lists all such problems.
     """
+    parallel.check_share(planned.settings.train.batch_size, planned.settings.train.micro_batch_size, parallel.world_size())
     with preflight.reporting_all(planned.settings):
-        settings, sequences, table = _open_data(planned.settings)
+        is_aligned_anew = planned.is_new and checks_pairs(planned.settings)
+        settings, sequences, table = _open_data(planned.settings.with_data(alignment={}) if is_aligned_anew else planned.settings)
         doubts: tuple[str, ...] = ()
         if planned.is_new:
-            doubts = _announce_and_check(planned, sequences, table)
+            doubts, alignment = _announce_and_check(planned, sequences, table)
+            if alignment:
+                settings, sequences = settings.with_data(alignment=alignment), with_alignment(sequences, alignment)
         elif table and folder.has_checkpoint and getattr(settings.model, "num_labels", 0) not in (0, table.num_classes):
             check_same_classes(read_card(folder.path)[0].table, table, folder.path)
         size = _size_of(settings, sequences, table)
@@ -130,7 +139,8 @@ def prepare(planned: Plan, folder: Folder, runtime: Runtime, *, dry_run: bool) -
     clips = _training_clips(settings, sequences, table, size, translator.size_multiple, flow, dry_run=dry_run)
     stages = run.stages(settings, clips)
     clips.check(stages, translator.num_primer_frames)
-    return Prepared(settings, runtime, table, loaded, translator, flow, clips, stages, doubts)
+    samples = _sample_clips(settings, clips, translator, is_new=planned.is_new, dry_run=dry_run)
+    return Prepared(settings, runtime, table, loaded, translator, flow, clips, stages, samples, doubts)
 
 
 def build(settings: RunSettings, loaded: pretrained.Loaded, runtime: Runtime) -> Translator[Any]:
@@ -155,20 +165,49 @@ def _size_of(settings: RunSettings, sequences: list[ClipSequence], table: LabelT
     return Clips(settings.data, sequences, table, seed=settings.train.seed, size_multiple=1, flow=None).size
 
 
-def _announce_and_check(planned: Plan, sequences: Sequence[ClipSequence], table: LabelTable | None) -> tuple[str, ...]:
-    """Log the plan's reasons and warnings. Log and return the doubts about the pairs that its final settings select."""
-    if parallel.rank() != 0:
-        return ()
+def _announce_and_check(
+    planned: Plan, sequences: Sequence[ClipSequence], table: LabelTable | None
+) -> tuple[tuple[str, ...], dict[str, tuple[AlignedPart, ...]]]:
+    """Log the plan and the doubts about its data. Return those about its pairs, and the alignment that corrects them.
+
+    Raises:
+        InputError, ConfigError: the data have a fault.
+    """
+    tell = log.log if parallel.rank() == 0 else lambda *_: None  # but every process needs the result
+    refuse_faults(planned.faults)
     for reason in planned.reasons:
-        log.info("%s", reason)
+        tell(logging.INFO, "%s", reason)
     for warning in planned.warnings:
-        log.warning("%s", warning)
-    if not planned.reasons:  # a survey has recognized the table otherwise
-        preflight.check_label_table(planned.settings, sequences, table)
-    doubts = tuple(check_pairs(sequences)) if checks_pairs(planned.settings) else ()
+        tell(logging.WARNING, "%s", warning)
+    preflight.check_label_table(planned.settings, sequences, table)
+    if not checks_pairs(planned.settings):
+        return (), {}
+    found = check_pairs(sequences)
+    doubts = tuple(refuse_faults(found.doubts))
     for doubt in doubts:
-        log.warning("%s", doubt)
-    return doubts
+        tell(logging.WARNING, "%s", doubt)
+    return doubts, found.alignment
+
+
+def _sample_clips(settings: RunSettings, clips: Clips, translator: Translator[Any], *, is_new: bool, dry_run: bool) -> Clips:
+    """Return the validation data if there are any with enough frames, or else the clips of the training.
+
+    Raises:
+        InputError: a new run has validation data that cannot be read. A run that has begun goes on without them.
+    """
+    try:
+        if settings.train.sample_every_steps and (data := validation_of(run_settings.data_as_learned(settings))):
+            sequences = [found for found in find_sequences(data) if found.num_frames > translator.num_past_frames]
+            if sequences and not dry_run:
+                shown = clips.for_validation(data, sequences)
+                sample_batches(shown, settings.train.sample_frames, translator.num_past_frames)
+                return shown
+    except InputError as error:
+        if is_new:
+            hint = "mend them, or train without samples: `set` train.sample_every_steps=0"
+            raise InputError(f"the validation data cannot be used: {error}", hint=hint) from error
+        log.warning("samples show training data, since the validation data cannot be used: %s", error)
+    return clips
 
 
 def _training_clips(

@@ -25,6 +25,7 @@ from vidgen.training.data.sizes import flow_size, nearest_size
 from vidgen.training.data.wildcards import is_expanded
 from vidgen.training.settings import REDUCES_FRAMES, RunSettings, run_schema
 from vidgen.training.survey import Survey, survey
+from vidgen.training.survey.doubts import Doubt
 from vidgen.training.survey.layout import describe_pair, describe_unread
 
 log = logging.getLogger(__name__)
@@ -44,7 +45,7 @@ STREET_OWN_ROWS = 540
 _FULL = "vid2vid/one_clip_labels"
 _FOOTAGE = "model.generator.num_footage_frames"
 _FOOTAGE_COUNTS = range(49, 257)
-_LENGTH_KEYS = {"max_steps", "stretch", "stretch_from"}
+LENGTH_KEYS = {"max_steps", "stretch", "stretch_from"}
 """The length of a run follows the call that resumes it."""
 
 MIN_FRAMES = 6
@@ -82,8 +83,9 @@ class Recipe:
         is_stored: whether `configuration` is the file of a run instead.
         other_inputs: folders of further inputs that the data have.
         doubts: what may not be as the user meant it, a line each.
-        direction_doubt: the warning for paired video if nothing says which side is the input.
+        direction_doubt: for paired video, that nothing says which side is the input.
         folder: the folder in which the clips and their roles were found; None if they were given.
+        faults: the doubts for which a new run is refused; the one of the direction is among them.
     """
 
     name: str
@@ -96,6 +98,7 @@ class Recipe:
     doubts: tuple[str, ...] = ()
     direction_doubt: str | None = None
     folder: Path | None = None
+    faults: tuple[Doubt, ...] = ()
 
     def reasons(self, settings: RunSettings) -> tuple[str, ...]:
         """What was chosen and why, one line each, for the final `settings` of the run."""
@@ -125,7 +128,7 @@ class Recipe:
                 return self
             learned = describe_pair(stored.data) if stored.data.condition.pictures else f"from {paths.display(stored.data.target)}"
             log.warning("%s: the resumed run keeps its settings, and still learns %s", paths.display(file), learned)
-        length = {f"train.{key}": value for key, value in now.train.model_dump(mode="json", include=_LENGTH_KEYS).items()}
+        length = {f"train.{key}": value for key, value in now.train.model_dump(mode="json", include=LENGTH_KEYS).items()}
         root = now.data.root if is_in_place else stored.data.root
         return Recipe(self.name, str(file), {"data.root": str(root), **length}, is_stored=True)
 
@@ -326,8 +329,9 @@ def _recipe(found: Survey, configuration: str, values: Mapping[str, Any], materi
         f"{material} ({configuration})",
         notes=(*found.notes, *notes),
         other_inputs=found.other_inputs,
-        doubts=found.doubts,
-        direction_doubt=found.direction_doubt,
+        doubts=tuple(doubt.text for doubt in found.doubts if doubt.kind != "fault"),
+        direction_doubt=None if found.direction_doubt is None else str(found.direction_doubt),
+        faults=tuple(doubt for doubt in (*found.doubts, found.direction_doubt) if doubt is not None and doubt.kind == "fault"),
         folder=found.path if found.is_guessed else None,
     )
 

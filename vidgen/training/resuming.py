@@ -12,6 +12,7 @@ from vidgen.errors import CheckpointError
 from vidgen.media import paths
 from vidgen.media.labels import LabelTable
 from vidgen.models.weights.model_file import ModelCard
+from vidgen.system.platforms import quoted
 from vidgen.training import run
 from vidgen.training import settings as run_settings
 from vidgen.training.data.clips import Clips
@@ -88,7 +89,8 @@ def check_same_run(folder: Folder, settings: RunSettings, clips: Clips, stages: 
     elif changed:
         raise CheckpointError(
             f"{folder.path}: has a run with other settings ({'; '.join(changed[:3])})",
-            hint="choose another `out` for a new run, or use `overwrite` to replace the old one",
+            hint="choose another `out` for a new run, or use `overwrite` to replace the old one; "
+            f"to continue it as it began: vidgen train -o {quoted(folder.path)} --resume",
         )
 
 

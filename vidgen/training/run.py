@@ -2,7 +2,7 @@
 
 A run folder has `config.yaml` (resolved), `metrics.jsonl` (one line per step), `samples/`, `checkpoints/`,
 `run.lock` and, if frames are held out, `best.safetensors`. A run on paired video ends with `comparison.png`.
-If its configuration was chosen for some clips, `plan.json` says why.
+`plan.json` says where the configuration came from, or why it was chosen for some clips.
 """
 
 from __future__ import annotations
@@ -26,14 +26,13 @@ from vidgen.models.translators.base import Networks, Translator
 from vidgen.models.translators.settings import DataFacts
 from vidgen.models.weights import checkpoints
 from vidgen.models.weights.checkpoints import Checkpoint
-from vidgen.models.weights.files import Weights, pack
 from vidgen.models.weights.model_file import ModelCard
 from vidgen.system import config, durable
 from vidgen.system.durable.inputs import InputFiles
 from vidgen.training.data.clips import Clips
 from vidgen.training.history import read_history
 from vidgen.training.loop import rescaled
-from vidgen.training.plan import Plan
+from vidgen.training.plan import Origin, Plan
 from vidgen.training.settings import OWN_FOLDER, SHOTS, RunSettings, load_run_config
 from vidgen.types import Stage
 
@@ -167,6 +166,11 @@ class Folder:
         self.previous = path / checkpoints.PREVIOUS
 
     @property
+    def parts(self) -> tuple[Path, ...]:
+        """All that a training writes beside its configuration. The checkpoints come last."""
+        return self.plan, self.metrics, self.best, self.comparison, self.samples, self.tensorboard, self.checkpoints
+
+    @property
     def is_run(self) -> bool:
         """Whether a training started here: there is a configuration, with a lock or a checkpoint."""
         if self.config.is_symlink() or not self.config.is_file():
@@ -241,16 +245,17 @@ class Folder:
         durable.write_text(self.config, config.dump(settings))
 
     def write_plan(self, planned: Plan) -> None:
-        """Keep the reasons and warnings of a new run. Its settings are in the configuration."""
-        texts = {"reasons": planned.reasons, "warnings": planned.warnings, "reminders": planned.reminders}
+        """Keep the reasons, the warnings and the origin of a new run. Its settings are in the configuration."""
+        texts = {"reasons": planned.reasons, "warnings": planned.warnings, "origin": vars(planned.origin)}
         durable.write_json(self.plan, {"format": _PLAN_FORMAT, **texts})
 
-    def read_reminders(self) -> list[str]:
-        """Return the warnings that the run repeats at its end; none if it has no readable plan."""
+    def read_origin(self) -> Origin:
+        """Return what the run was started from; nothing is known of that without a readable plan."""
         try:
-            return [str(text) for text in json.loads(paths.read_bounded(self.plan, _MAX_PLAN_BYTES))["reminders"]]
+            origin = json.loads(paths.read_bounded(self.plan, _MAX_PLAN_BYTES))["origin"]
+            return Origin(origin["included"], tuple(map(str, origin["keys"])))
         except (InputError, ValueError, TypeError, KeyError, RecursionError):
-            return []
+            return Origin()
 
     def check_keeps(self, inputs: Iterable[Path]) -> None:
         """Check that `clear` would remove none of the files that a new run reads.
@@ -266,12 +271,8 @@ class Folder:
                     hint="choose another `out`",
                 )
 
-    def clear(self, kept: Weights | None = None) -> None:
-        """Remove what an earlier run wrote, and nothing else. Weights of it that are to be `kept` are first saved as `previous`."""
-        if kept is None:
-            durable.operations.remove(self.previous)
-        else:
-            durable.write_bytes(self.previous, pack(kept.tensors, kept.metadata))
+    def clear(self, *, keeps_config: bool = False) -> None:
+        """Remove what a run wrote, and nothing else."""
         checkpoints.remove_all(self.checkpoints)
         for folder, names in ((self.samples, _SAMPLE), (self.tensorboard, _EVENTS)):
             if folder.is_dir():
@@ -279,8 +280,10 @@ class Folder:
                     if names.fullmatch(entry):
                         durable.operations.remove(folder / entry)
                 durable.remove_if_empty(folder)
-        for path in (self.metrics, self.best, self.comparison, self.plan, self.config):
+        for path in (self.metrics, self.best, self.comparison, self.plan):
             durable.operations.remove(path)
+        if not keeps_config:
+            durable.operations.remove(self.config)
 
     def keep_metrics_until(self, step: int, warn: Callable[[str], object] | None = None) -> None:
         """Drop the lines of steps after `step`, and an incomplete last one: the same lines will be written again.

@@ -7,7 +7,7 @@ import logging
 import operator
 import os
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Annotated, Any, ClassVar, Literal, Self, TypeVar
 
@@ -129,9 +129,13 @@ class RunSettings(Settings):
         """Return a copy with other values in `train`."""
         return self.model_copy(update={"train": self.train.model_copy(update=changes)})
 
+    def with_data(self, **changes: Any) -> Self:
+        """Return a copy with other values in `data`."""
+        return self.model_copy(update={"data": self.data.model_copy(update=changes)})
+
     def with_data_root(self, root: Path) -> Self:
         """Return a copy that finds its data elsewhere."""
-        return self.model_copy(update={"data": self.data.model_copy(update={"root": root})})
+        return self.with_data(root=root)
 
 
 @functools.cache
@@ -174,23 +178,24 @@ def _data_root(data: DataSettings, folder: Path) -> Path:
     return folder if holds_target and not os.path.exists(data.root) else data.root
 
 
-def as_started(settings: S, stored: Settings, sets: Sequence[str]) -> S:
-    """The settings for resuming a run: keys that are new, or have a new default or recipe, keep its values unless `sets` name them.
+def stated_keys(settings: Settings, prefix: str = "") -> list[str]:
+    """List the key paths that were given a value, and did not take their default."""
+    keys = []
+    for name, value in settings:
+        if name in settings.model_fields_set:
+            keys += [prefix + name, *(stated_keys(value, f"{prefix}{name}.") if isinstance(value, Settings) else ())]
+    return keys
 
-    So the command that started a run still resumes it after an included configuration has changed.
-    """
-    if type(settings) is not type(stored):
-        return settings
-    new_keys = type(stored).model_fields.keys() - stored.model_fields_set
-    new_defaults = settings.earlier_defaults.keys() - settings.model_fields_set
-    of_earlier_recipe = {name for name, value in settings.earlier_recipe.items() if getattr(stored, name) == value}
+
+def with_values_of(stored: S, given: Settings, keys: Collection[str], prefix: str = "") -> S:
+    """Return stored settings with the values that others have at some key paths. A section of another kind is taken whole."""
     changes = {}
-    for name, value in stored:
-        if name in new_keys | new_defaults | of_earlier_recipe and not any(name in assignment for assignment in sets):
-            changes[name] = value
-        elif isinstance(value, Settings):
-            changes[name] = as_started(getattr(settings, name), value, sets)
-    return settings.model_copy(update=changes)
+    for name, value in given:
+        if prefix + name in keys:
+            old = getattr(stored, name)
+            is_section = isinstance(value, Settings) and type(old) is type(value)
+            changes[name] = with_values_of(old, value, keys, f"{prefix}{name}.") if is_section else value
+    return stored.model_copy(update=changes)
 
 
 def with_given_network(settings: RunSettings) -> RunSettings:

@@ -16,17 +16,19 @@ import torch
 from vidgen.errors import CheckpointError, ConfigError
 from vidgen.models.runtime import Precision, Runtime
 from vidgen.models.weights.model_file import read_card
-from vidgen.training import parallel, preflight, recipes, run
+from vidgen.system.config import find, shipped
+from vidgen.training import parallel, preflight, recipes, replacing, run
 from vidgen.training import settings as run_settings
 from vidgen.training.deadline import preparing_within
 from vidgen.training.dry_run import requirements
 from vidgen.training.execution import Control, execute
-from vidgen.training.plan import EarlierRun, InitialModel, Plan, Request, plan
+from vidgen.training.plan import Configuration, EarlierRun, InitialModel, Plan, Request, plan
 from vidgen.training.preparation import prepare, problems
 from vidgen.training.recipes import Recipe
 from vidgen.training.run import Folder
 from vidgen.training.settings import RunSettings
 from vidgen.training.survey import PhotosError, Survey, survey
+from vidgen.training.survey.doubts import refuse_faults
 from vidgen.training.torchrun import result_in, run_under_torchrun
 
 _RUNS = Path("runs")
@@ -101,6 +103,7 @@ def train(
     subject, folder = _subject_and_folder(config, out, target, upscale, request)
     if not dry_run:
         folder.check()
+        replacing.recover(folder)
     planned = _planned(subject, folder, request, overwrite=overwrite)
     if not dry_run:
         _check_folder(folder, planned, control)
@@ -108,8 +111,12 @@ def train(
     if hosts > 1 and rendezvous is None:
         raise ConfigError(f"`hosts` {hosts}: training on several machines needs a rendezvous address", hint=_RENDEZVOUS_HINT)
     if devices * hosts > 1 and "RANK" not in os.environ and not dry_run:
+        refuse_faults(planned.faults)
         _check_before_processes(planned.settings, device, devices, hosts)
-        run_under_torchrun(devices, hosts, rendezvous, restarts, threads, _patience_seconds(planned.settings, restarts))
+        try:
+            run_under_torchrun(devices, hosts, rendezvous, restarts, threads, _patience_seconds(planned.settings, restarts))
+        finally:
+            replacing.recover(folder)
         return result_in(folder, requeue)
 
     runtime = Runtime.choose(device, planned.settings.train.precision, threads)
@@ -153,14 +160,15 @@ def _planned(subject: Survey | Recipe | Path, folder: Folder, request: Request, 
         raise ConfigError(f"{folder.path}: no run to resume", hint="give a configuration file: vidgen train CONFIG -o ...")
     if isinstance(subject, Path):
         configured = run_settings.without_absent_sketches(run_settings.load_run_config(subject, request.changes))
-        return plan(configured, request, earlier=_earlier_run(folder, overwrite))
+        included = next((name for name, file in shipped().items() if file == find(subject)), None)
+        return plan(Configuration(configured, included), request, earlier=_earlier_run(folder, overwrite))
     return plan(subject, request, _initial_model(request.initial_weights), _earlier_run(folder, overwrite))
 
 
 def _earlier_run(folder: Folder, overwrite: bool) -> EarlierRun | None:
-    if overwrite or not folder.config.is_file():
+    if overwrite or not (folder.config.is_file() and folder.has_checkpoint):
         return None
-    return EarlierRun(run_settings.load_run_config(folder.config, []), folder.config, folder.has_checkpoint)
+    return EarlierRun(run_settings.load_run_config(folder.config, []), folder.config, folder.read_origin())
 
 
 def _initial_model(weights: Path | None) -> InitialModel | None:

@@ -21,7 +21,7 @@ from vidgen.media import labels
 from vidgen.models.networks.feature_maps import LITE0
 from vidgen.models.translators.settings import sketchygan, style2paints
 from vidgen.models.weights import hub, lite0, pretrained
-from vidgen.training.settings import as_started, load_run_config
+from vidgen.training.settings import load_run_config, stated_keys, with_values_of
 from vidgen.types import Pretrained
 
 
@@ -123,4 +123,4 @@ def test_no_included_configuration_or_default_needs_it(monkeypatch):
 def test_a_run_that_began_with_it_keeps_it(kind, monkeypatch):
     stored = kind(**kind().model_dump())
     monkeypatch.delenv("VIDGEN_FEATURE_NETWORK")
-    assert as_started(kind(), stored, []).model_dump() == stored.model_dump() != kind().model_dump()
+    assert with_values_of(stored, kind(), stated_keys(kind())).model_dump() == stored.model_dump() != kind().model_dump()

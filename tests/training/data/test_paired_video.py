@@ -117,10 +117,9 @@ def test_a_few_corrected_jpegs_give_a_model_of_single_frames(tmp_path, numbers):
         (
             GRAY[:-2],
             COLOR[2:],
-            "the input is 2 frames behind the target; remove 2 frames from its start, and from the target's end",
+            "the input is 2 frames behind the target; training corrects that",
         ),
         (GRAY, np.roll(COLOR, 3, axis=1), "shifted by about x=0, y=3 pixels"),
-        (GRAY, panning(12, seed=1), "the pairs may be misaligned"),
         (COLOR, GRAY, "are they swapped?"),
     ],
 )
@@ -134,6 +133,11 @@ def test_a_still_scene_in_other_colors_is_aligned(tmp_path):
     still = np.repeat(COLOR[:1], 8, axis=0)
     noisy = (still / 4 + np.random.default_rng(0).normal(0, 4, still.shape)).clip(0, 255).astype(np.uint8)
     assert notes_on(tmp_path, noisy, 255 - still) == []
+
+
+def test_unrelated_clips_are_a_fault(tmp_path):
+    (fault,) = check(write_pairs(tmp_path, GRAY, panning(12, seed=1)))["faults"]
+    assert "the pairs do not match" in fault
 
 
 def test_identical_clips_are_a_fault(tmp_path):

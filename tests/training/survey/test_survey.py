@@ -66,6 +66,7 @@ def num_frames(found) -> int:
         ("input", "doodle"),
         ("zed", "gt"),
         ("original", "graded"),
+        ("original", "edited"),
         ("noisy", "images"),
         ("images", "target"),
         ("images", "labels"),
@@ -94,8 +95,10 @@ def test_an_unknown_direction_comes_with_a_command_for_each(pattern):
         for side, change in (("day", list), ("night", graded))
     }
     found = surveyed(files)
-    assert found.direction_doubt in check(ROOT)["notes"]
-    commands = [shlex.split(line.partition(": ")[2]) for line in found.direction_doubt.splitlines()[1:]]
+    assert str(found.direction_doubt) in check(ROOT)["faults"]
+    with pytest.raises(InputError, match="in which direction"):
+        ClipDataset(ROOT, flow=None)
+    commands = [shlex.split(line) for line in found.direction_doubt.hint.splitlines()[1:]]
     kept, other = (survey(command[2], command[4]) for command in commands)
     for again, order in ((kept, 1), (other, -1)):
         assert (again.direction_doubt, num_frames(again)) == (None, num_frames(found))
@@ -177,7 +180,7 @@ def test_a_data_set_is_paired_as_it_comes(name):
     files, expected, count = (PUBLIC_SETS | OWN_SETS)[name]
     found = surveyed(files)
     assert (sides(found), num_frames(found), found.direction_doubt, found.doubts) == (expected, count, None, ())
-    assert check_pairs(found.sequences) == []
+    assert check_pairs(found.sequences).doubts == ()
     report = check(ROOT)
     assert not any(part["faults"] for part in report.get("parts", [report]))
     assert preview(ROOT, Path("preview.png"))["rows"] > 1
@@ -222,7 +225,7 @@ FAST = [panning(48, seed=seed)[::6] for seed in range(2)]
         ({"walk_gray.mkv": COLOR, "walk_color.mkv": OTHER[:7], "park.mkv": THIRD}, None),
         ({"input.mkv": COLOR, "output.mkv": OTHER}, "do not show the same scene"),
         ({"walk.mkv": COLOR, "walk_final.mkv": graded(COLOR), "park.mkv": THIRD}, None),
-        ({"input.mkv": GRAY, "output.mkv": COLOR[:7]}, "the frame counts must match"),
+        ({"gray.mkv": GRAY, "color.mkv": COLOR[:7]}, "the frame counts must match"),
         ({"day.mkv": COLOR, "night.mkv": graded(COLOR)}, "vidgen train data/day.mkv --target data/night.mkv"),
     ],
 )
@@ -230,8 +233,13 @@ def test_clips_that_are_no_pair_are_all_learned_from(files, doubt):
     found = surveyed(files)
     assert not found.is_paired
     assert num_frames(found) == sum(map(len, files.values())) == len(ClipDataset(ROOT, 1, flow=None))
-    assert [doubt in each for each in found.doubts] == [True] * bool(doubt)
+    assert [doubt in each.text for each in found.doubts] == [True] * bool(doubt)
     assert check(ROOT)["faults"] == []
+
+
+def test_an_input_and_its_output_that_cannot_be_paired_are_a_fault():
+    (doubt,) = surveyed({"input.mkv": GRAY, "output.mkv": COLOR[:7]}).doubts
+    assert (doubt.kind, "the frame counts must match" in doubt.text) == ("fault", True)
 
 
 @pytest.mark.mostly_long
@@ -259,7 +267,7 @@ def test_drawings_need_no_edges_in_common():
 def test_folders_that_name_both_roles_need_no_edges_in_common(names):
     found = surveyed({f"{names[0]}/{{}}.png": OTHER, f"{names[1]}/{{}}.png": COLOR})
     assert sides(found) == names
-    assert check_pairs(found.sequences)
+    assert check_pairs(found.sequences).doubts[0].kind == "fault"
     assert ClipDataset(ROOT, flow=None)[0].keys() == {"frames", "target"}
 
 
@@ -276,12 +284,14 @@ def test_folders_that_only_sound_like_a_pair_do_not_hide_a_clip(clip, are_empty)
 @pytest.mark.parametrize(("source", "target"), [("before.mkv", "after.mkv"), ("gray.mkv", "color.mkv")])
 def test_a_clip_beside_a_pair_is_named(source, target):
     found = surveyed({source: GRAY, target: COLOR, "park.mkv": OTHER})
-    assert found.doubts == (f"data/park.mkv: not read in training, since data/{source} and data/{target} are a pair",)
+    assert tuple(map(str, found.doubts)) == (
+        f"data/park.mkv: not read in training, since data/{source} and data/{target} are a pair",
+    )
 
 
 def test_further_labeled_data_sets_are_named():
     found = surveyed({f"{shot}/{role}/{{}}.png": each for shot in "xy" for role, each in (("images", COLOR), ("labels", IDS))})
-    assert found.doubts[0].startswith("data/y: not read in training")
+    assert found.doubts[0].text.startswith("data/y: not read in training")
 
 
 def test_label_maps_that_were_saved_as_jpegs_do_not_become_targets():

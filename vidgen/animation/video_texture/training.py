@@ -22,7 +22,7 @@ from vidgen.models.conditions.settings import ConditionSettings
 from vidgen.models.runtime import Runtime
 from vidgen.models.translators.settings import clip_cascade, clip_diffusion, clip_singan
 from vidgen.system import progress
-from vidgen.training import run, timing
+from vidgen.training import replacing, run, timing
 from vidgen.training.data.settings import DataSettings
 from vidgen.training.driver import Driver
 from vidgen.training.loop import Groups, LoopSettings, Trainer, rescaled
@@ -86,18 +86,22 @@ def train(footage: Footage, folder: Path, options: SingleImageOptions) -> None:
     limit = None if options.budget_seconds is None else timing.TimeLimit(time.monotonic(), options.budget_seconds)
     files = Folder(folder)
     files.check()
+    replacing.recover(files)
     if files.has_checkpoint:
         _check_same_run(footage, files, options.method)
     has_ended = is_complete(folder)
     if has_ended and not _has_time_for_more(files, options):
         log.info("%s: using the trained model in %s", footage.name, folder)
         return
-    with files.locked():
+    with replacing.guarding(files) if has_ended else files.locked():
         log.info("%s: training on it in %s%s", footage.name, folder, ", again and for longer" * has_ended)
         saved = None if has_ended else files.newest_checkpoint(log.warning)
         if saved is None:
             training = _Training(_new_settings(footage, folder, options), footage, options)
-            files.clear()
+            if has_ended:
+                replacing.set_aside(files)
+            else:
+                files.clear()
             files.write_config(training.settings)
             footage.save(folder)
             training.run(files, limit)

@@ -22,6 +22,7 @@ from vidgen.media.imaging.conditions import resize_image
 from vidgen.system import durable
 from vidgen.training.plan import Request, plan
 from vidgen.training.survey import survey
+from vidgen.training.survey.doubts import refuse_faults
 from vidgen.training.survey.pair_checks import check_pairs
 from vidgen.training.survey.pairs import pair_of_videos
 
@@ -122,7 +123,7 @@ def examine_pair(source: Path, target: Path, _versions: str) -> Examination:
     """
     found = survey(source, target)
     planned = plan(found, Request(has_time_limit=True))
-    return Examination(planned.reasons, (*planned.warnings, *check_pairs(found.sequences)))
+    return Examination(planned.reasons, (*planned.warnings, *refuse_faults(check_pairs(found.sequences).doubts)))
 
 
 @functools.lru_cache(maxsize=2)

@@ -35,7 +35,9 @@ MANIFEST = "manifest.json"
 BEST = "best.safetensors"
 """Path in a run folder of the generator with the best result on the held-out frames."""
 PREVIOUS = "previous.safetensors"
-"""In a run that has replaced the one that it started from: the weights of that one."""
+"""In stored runs that replaced the one that they started from: the weights of that one."""
+REPLACED = "replaced-"
+"""With a number, the folder inside a run in which an overwritten one waits until its replacement is complete."""
 LOOK = "street.safetensors"
 """The only file in the folder of a street model that was made from footage without training."""
 OLD_EMA = "average.safetensors"
@@ -148,6 +150,15 @@ def by_step(folder: Path) -> list[Path]:
         path for path in folder.glob("step-*") if _NAME.fullmatch(path.name) and any((path / name).exists() for name in _FILES)
     ]
     return sorted(found, key=lambda path: int(path.name[5:]), reverse=True)
+
+
+def replaced_runs(run: Path) -> list[Path]:
+    """The overwritten runs that wait in the folder of a run, latest first."""
+    found = [path for path in run.glob(f"{REPLACED}*") if re.fullmatch(f"{REPLACED}[0-9]{{1,9}}", path.name)]
+    own = [
+        path for path in found if not path.is_symlink() and any((path / part).exists() for part in ("config.yaml", "checkpoints"))
+    ]
+    return sorted(own, key=lambda path: int(path.name.removeprefix(REPLACED)), reverse=True)
 
 
 def remove_all(folder: Path) -> None:
@@ -318,7 +329,7 @@ def find_files(model: Path, prefer: Literal["auto", "ema", "last", "best"] = "au
     if (model / STATE).is_file() or (model / MANIFEST).is_file():
         found: Checkpoint | None = verified(model)
     else:
-        found = newest(model / "checkpoints")
+        found = next(filter(None, (newest(run / "checkpoints") for run in (model, *replaced_runs(model)))), None)
     if found is None and (model / PREVIOUS).is_file():
         return model / PREVIOUS, None
     if found is None:

@@ -24,6 +24,7 @@ from vidgen.training.data.layouts import split_of
 from vidgen.training.data.sequences import Sequence, find_sequences, find_table, match_sequences
 from vidgen.training.data.settings import DataSettings, source_settings
 from vidgen.training.survey.contents import FEW_VALUES
+from vidgen.training.survey.doubts import Doubt
 from vidgen.training.survey.layout import Layout, describe_pair, describe_unread
 from vidgen.training.survey.names import kind_by_name
 from vidgen.training.survey.pair_checks import check_pairs
@@ -69,12 +70,17 @@ class Inspection:
     palettes: Palettes = field(default_factory=Palettes)
     translates: str | None = None
 
+    def add(self, doubts: Iterable[Doubt]) -> None:
+        """Count as a fault what training would refuse, and note the rest."""
+        for doubt in doubts:
+            (self.faults if doubt.kind == "fault" else self.notes).append(str(doubt))
+
 
 def inspect_layout(layout: Layout) -> Inspection:
     """Inspect a data set as it was surveyed: with its doubts, the folders that training leaves out, and every pair compared."""
     data, source = layout.data, layout.source
     result = inspect(data, is_guess=True)
-    result.notes += [*layout.doubts, *filter(None, [layout.direction_doubt])]
+    result.add([*layout.doubts, *filter(None, [layout.direction_doubt])])
     result.notes += [describe_unread(data, folder) for folder in data.condition.pictures if folder != source]
     if source is None:
         is_plain = kind_by_name(data.target) or data.target in (".", "*/*", data.condition.labels and data.condition.labels.folder)
@@ -84,7 +90,7 @@ def inspect_layout(layout: Layout) -> Inspection:
     if not result.faults:
         pairs = find_sequences(data.model_copy(update={"condition": ConditionSettings(pictures=(source,))}))
         try:
-            result.notes += check_pairs(pairs, is_thorough=True)
+            result.add(check_pairs(pairs, is_thorough=True).doubts)
         except InputError as error:
             result.faults.append(str(error))
     return result

@@ -24,6 +24,7 @@ from vidgen.media.folders import videos_in
 from vidgen.media.frames import Frame, FrameSource, MappedSource, list_sources, open_source
 from vidgen.media.images import GRAY_LEVELS
 from vidgen.media.imaging import conditions
+from vidgen.media.imaging.registration import Displacement
 from vidgen.media.label_images import Palettes
 from vidgen.media.label_reports import LabelReport
 from vidgen.media.labels import IDS_ALL_THE_SAME, LabelTable
@@ -32,7 +33,8 @@ from vidgen.media.places import LABELS_MARK, is_generated
 from vidgen.media.stills import HalfSource, Side, class_name, find_stills, is_excluded, match_names, read_excluded, several_drawings
 from vidgen.models.conditions.settings import FileInput
 from vidgen.training.data import layouts, shards, wildcards
-from vidgen.training.data.settings import MAX_UPSCALE, DataSettings, label_table, parse_range, source_settings
+from vidgen.training.data.aligned import AlignedSource
+from vidgen.training.data.settings import MAX_UPSCALE, AlignedPart, DataSettings, label_table, parse_range, source_settings
 from vidgen.training.data.sizes import upscale_between
 
 log = logging.getLogger(__name__)
@@ -73,6 +75,14 @@ class Sequence:
     def at_input_size(self) -> Sequence:
         """Return it with a target that is no larger than the inputs, so that they can be compared."""
         return self if self.upscale == 1 else replace(self, target=ReducedSource(self.target, self.input_size), upscale=1)
+
+    def aligned(self, part: AlignedPart) -> Sequence | None:
+        """Return those of its frames in a part that have a partner, with the target moved onto the input; None without any."""
+        first = max(part.first, self.first, self.first - part.offset)
+        stop = self.first + self.num_frames - max(0, part.offset)
+        stop = stop if part.stop is None else min(stop, part.stop)
+        target = AlignedSource(self.target, part, self.upscale)
+        return replace(self, target=target, first=first, num_frames=stop - first) if first < stop else None
 
     @property
     def labels(self) -> FrameSource | None:
@@ -145,7 +155,7 @@ def find_sequences(settings: DataSettings) -> list[Sequence]:
 
 def validation_of(settings: DataSettings) -> DataSettings | None:
     """The data that samples show instead of the training data, if there are any."""
-    whole = settings.model_copy(update={"sequences": None, "frames": None, "held_out": None, "sources": {}})
+    whole = settings.model_copy(update={"sequences": None, "frames": None, "held_out": None, "sources": {}, "alignment": {}})
     if settings.layout is None:
         return None if settings.validation is None else source_settings(whole, settings.validation)
     return whole.model_copy(update={"split": "val"}) if layouts.read_split(settings.layout, settings.root, "val") else None
@@ -202,7 +212,33 @@ def _match_by_name(settings: DataSettings, roles: Listed[FileInput], found: Mapp
         faults = []
     _mention_offsets(sequences)
     _mention_crops(sequences)
-    return Matches(sequences, faults, _opened(settings, roles, found, unusable))
+    return Matches(with_alignment(sequences, settings.alignment), faults, _opened(settings, roles, found, unusable))
+
+
+def with_alignment(sequences: list[Sequence], alignment: Mapping[str, Listed[AlignedPart]]) -> list[Sequence]:
+    """Replace misaligned sequences by their aligned parts. All of one size lose the border that any of their targets lacks."""
+    margins: dict[tuple[int, int], int] = {}
+    parts: list[Sequence] = []
+    for sequence in sequences:
+        if sequence.name not in alignment:
+            parts.append(sequence)
+            continue
+        size = sequence.input_size
+        moves = [Displacement(np.array(part.matrix), size).largest_move for part in alignment[sequence.name] if part.matrix]
+        margins[size] = math.ceil(max([margins.get(size, 0), *moves]))
+        parts += filter(None, map(sequence.aligned, alignment[sequence.name]))
+    return [_without_border(part, margin) if (margin := margins.get(part.input_size)) else part for part in parts]
+
+
+def _without_border(sequence: Sequence, margin: int) -> Sequence:
+    def middle(source: FrameSource, border: int) -> FrameSource:
+        height, width = source.size
+        if 2 * border >= min(height, width):
+            raise ConfigError(f"data.alignment: moves {sequence.target.name} so far that nothing is left of it")
+        return PartSource(source, slice(border, height - border), slice(border, width - border))
+
+    inputs = {name: middle(source, margin) for name, source in sequence.inputs.items()}
+    return replace(sequence, inputs=inputs, target=middle(sequence.target, sequence.upscale * margin))
 
 
 def _selected(

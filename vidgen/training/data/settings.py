@@ -78,7 +78,7 @@ class PairedVideoSettings(Settings):
     holds_out_typical: bool = True
     """Hold out another part of a clip if its first frames are not typical, as in a fade-in."""
     is_checked: bool = True
-    """Check that the pairs differ and are aligned, and compare the finished model's results with the targets."""
+    """Align the pairs, refuse those that are identical or unrelated, and compare the finished model's results with the targets."""
     reads_depth: bool = True
     """Learn from all bits of the footage and from the highlights of OpenEXR, and write results in the color space that the targets
     were converted to. A pair of more than 8 bits counts twice toward `max_kept_frames`."""
@@ -87,6 +87,18 @@ class PairedVideoSettings(Settings):
     changes that depend neither on direction nor on color, such as upscaling and denoising."""
     matches_exposure: bool = False
     """Give each target the coarse colors of its input. It is for pairs that were shot one after the other, in unsteady light."""
+
+
+class AlignedPart(Settings):
+    """Frames of an input, and where its target shows them."""
+
+    first: Annotated[int, Field(ge=0)] = 0
+    stop: Annotated[int, Field(ge=0)] | None = None
+    """The frame after its last one; by default it lasts to the end."""
+    offset: int = 0
+    """How many frames later the target shows them."""
+    matrix: tuple[tuple[float, float, float], tuple[float, float, float]] | None = None
+    """Maps (x, y, 1) of the input into the target, in the input's pixels."""
 
 
 class DataSettings(Settings):
@@ -117,6 +129,8 @@ class DataSettings(Settings):
     image by default) is the other half."""
     paired_video: PairedVideoSettings | None = None
     """Train on crops at the full size, and take the optical flow from the input."""
+    alignment: Mapping[str, tuple[AlignedPart, ...]] = Field(default_factory=dict)
+    """For paired video: the parts to use of each misaligned sequence, by its name. The check of a new run measures them."""
     upscale: Annotated[int, Field(ge=1, le=MAX_UPSCALE)] = 1
     """For paired video: how many times as wide and high the targets are as their inputs. Sizes and crops are those of inputs."""
     reduces_inputs: bool = False

@@ -62,6 +62,11 @@ class Misalignment:
     may_be_larger: bool = False
     displacement: Displacement | None = None
 
+    @property
+    def is_unrelated(self) -> bool:
+        """Whether nothing was found that would make the pairs match."""
+        return not self.offset and self.displacement is None
+
 
 class _Fits(NamedTuple):
     """How well an input fits the targets from `reach` frames before it to `reach` after it; NaN beyond the clip's ends."""

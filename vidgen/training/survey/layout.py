@@ -9,6 +9,7 @@ from pathlib import Path
 from vidgen.media import paths
 from vidgen.system.platforms import quoted
 from vidgen.training.data.settings import DataSettings
+from vidgen.training.survey.doubts import Doubt
 from vidgen.training.survey.names import Direction, direction_of
 
 
@@ -20,26 +21,27 @@ class Layout:
         data: where its files are, with all inputs that lie beside the targets.
         source: of paired video, the input that is translated into the target.
         notes: why it is read like this, a line each.
-        doubts: what may not be as the user meant it, a line each.
+        doubts: what may not be as the user meant it.
         is_direction_guessed: whether nothing says that `source` is the input, and not the target.
     """
 
     data: DataSettings
     source: str | None = None
     notes: tuple[str, ...] = ()
-    doubts: tuple[str, ...] = ()
+    doubts: tuple[Doubt, ...] = ()
     is_direction_guessed: bool = False
 
     @property
-    def direction_doubt(self) -> str | None:
-        """A warning with the command for each direction, if it was guessed."""
+    def direction_doubt(self) -> Doubt | None:
+        """The fault that its direction was guessed, with the command for each."""
         if not self.is_direction_guessed or self.source is None:
             return None
-        root, source, target = self.data.root, self.source, self.data.target
-        return (
-            f"no name says which side is the input, so the model learns {describe_pair(self.data, source)}, which may be backward"
-            f"\n  to keep this direction: {pair_command(root, source, target)}"
-            f"\n  for the other one:      {pair_command(root, target, source)}"
+        root, sides = self.data.root, (self.source, self.data.target)
+        return Doubt(
+            "fault",
+            f"{' and '.join(shown(root, side) for side in sides)}: are a pair, but no name says in which direction to translate",
+            f"run one of these, or rename the sides to input and target\n  {pair_command(root, *sides)}"
+            f"\n  {pair_command(root, *reversed(sides))}",
         )
 
 

@@ -26,7 +26,7 @@ _LEANINGS = {
     **dict.fromkeys(("a", "source", "src", "plate", "plates", "lq", "lr", "low", "degraded", "compressed"), -1),
     **dict.fromkeys(("noisy", "blur", "blurry", "blurred", "hazy", "haze", "dark", "gray", "grey", "grayscale", "bw"), -1),
     **dict.fromkeys(("hq", "hr", "high", "clean", "sharp", "reference", "result", "final", "comp", "norain"), 1),
-    **dict.fromkeys(("denoised", "deblurred", "dehazed", "restored", "enhanced", "retouched", "corrected"), 1),
+    **dict.fromkeys(("denoised", "deblurred", "dehazed", "restored", "enhanced", "retouched", "corrected", "edited"), 1),
     **dict.fromkeys(("graded", "colorized", "styled", "stylized", "painted"), 1),
     **dict.fromkeys(("target", "targets", "output", "outputs", "after", *GROUND_TRUTH), 2),
 }

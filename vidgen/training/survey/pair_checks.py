@@ -1,11 +1,13 @@
-"""Checks whether inputs and targets show the same thing at the same place and time, and says in words where they do not."""
+"""Checks whether inputs and targets show the same thing at the same place and time, and corrects or refuses those that do not."""
 
 from __future__ import annotations
 
+import functools
 import itertools
 import logging
 import math
 from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 
 import numpy as np
 
@@ -18,7 +20,10 @@ from vidgen.media.sampling import spread_over
 from vidgen.system import progress
 from vidgen.training.data.deep_pairs import in_working_space
 from vidgen.training.data.sequences import Sequence as Clip
+from vidgen.training.data.settings import AlignedPart
 from vidgen.training.survey.alignment import LEAST_MOVE_PIXELS, STRONG_FIT, WINDOW_FRAMES, Misalignment, find_misalignment, input_of
+from vidgen.training.survey.corrections import Correction, corrected
+from vidgen.training.survey.doubts import Doubt
 from vidgen.training.survey.scenes import LEAST_FIT, signature
 
 log = logging.getLogger(__name__)
@@ -29,7 +34,12 @@ _WINDOW_COST, _MOST_WINDOWS = 2 * WINDOW_FRAMES, 16
 """A window costs about as much as so many pairs, and in a video a seek besides."""
 _REGISTERED_IN_CLIP, _MOST_REGISTERED = 5, 100
 _MOST_DESCRIBED = 5
-"""So many faulty clips are reported; then the check ends."""
+"""So many findings are reported. After so many faults, the check ends."""
+_MOST_LEFT_OUT = 0.05
+"""Up to this share, unrelated pairs are accidents, such as a flash or a slate, and are left out. More mean a mix-up."""
+_MOST_CORRECTED = 2000
+"""Their alignment must fit into a configuration file."""
+_UNCHECKED = "if the two sides do belong together, as a drawing and its photo may, add `set` data.paired_video.is_checked=false"
 _NUM_SAMPLES = 5
 _SAME_RATE = 0.01
 _THUMBNAIL_ROWS = 360
@@ -40,8 +50,29 @@ _EXTREME_LEVELS, _MOST_EXTREMES = 16, 0.5
 """A matte has more than this share of its pixels within so many levels of black or white."""
 
 
-def check_pairs(clips: Sequence[Clip], *, is_thorough: bool = False) -> list[str]:
-    """Compare the two sides of clips that have one input, and return a sentence for each doubt.
+@dataclass(frozen=True)
+class PairCheck:
+    """What the check of some pairs found.
+
+    Attributes:
+        alignment: the value of `data.alignment` that corrects what is correctable.
+    """
+
+    doubts: tuple[Doubt, ...]
+    alignment: dict[str, tuple[AlignedPart, ...]]
+
+
+@dataclass(frozen=True)
+class _Finding:
+    """A clip with its first misalignment, and its correction if there is one."""
+
+    clip: Clip
+    first: Misalignment
+    correction: Correction | None
+
+
+def check_pairs(clips: Sequence[Clip], *, is_thorough: bool = False) -> PairCheck:
+    """Compare the two sides of clips that have one input.
 
     Args:
         is_thorough: compare every pair, however many there are. By default, long footage is sampled in every clip.
@@ -56,16 +87,41 @@ def check_pairs(clips: Sequence[Clip], *, is_thorough: bool = False) -> list[str
         raise InputError(f"{input_of(clips[0]).name}: has the same pixels as {clips[0].target.name}, so there is nothing to learn")
 
     usual_fit = np.median([_fit(*_pair(*sample)) for sample in samples])
-    misalignments = _misalignments(clips, is_thorough, needs_common_edges=bool(usual_fit >= STRONG_FIT))
-    doubts = list(itertools.islice(misalignments, _MOST_DESCRIBED))
-    if usual_fit < LEAST_FIT and not doubts:
+    search = functools.partial(_findings, clips, needs_common_edges=bool(usual_fit >= STRONG_FIT))
+    findings, faulty = search(is_thorough=is_thorough)
+    are_sampled_stills = not is_thorough and sum(clip.num_frames for clip in clips) == len(clips) > _MOST_REGISTERED
+    if findings and not faulty and are_sampled_stills:  # each needs its own correction
+        findings, faulty = search(is_thorough=True)
+    if usual_fit < LEAST_FIT and not findings:
         log.info("the two sides share too few edges to check their alignment; 'vidgen data preview' shows them side by side")
-    if len(doubts) == _MOST_DESCRIBED:
-        doubts.append(f"more pairs may be misaligned; the check ended after these {_MOST_DESCRIBED}")
+
+    doubts = list(_faults(faulty) if faulty else _corrections(findings))
     doubts += _differing_rates(clips)
     if all(_only_loses_color(*_pair(*sample)) for sample in samples):
-        doubts.append("the input has colors, but the target is gray; are they swapped?")
-    return doubts
+        doubts.append(Doubt("note", "the input has colors, but the target is gray; are they swapped?"))
+    return PairCheck(tuple(doubts), {each.clip.name: each.correction.parts for each in findings if each.correction})
+
+
+def _faults(findings: Sequence[_Finding]) -> Iterator[Doubt]:
+    for each in findings[:_MOST_DESCRIBED]:
+        unrelated = [fault for fault in each.correction.misalignments if fault.is_unrelated] if each.correction else []
+        if unrelated or each.first.is_unrelated:
+            hint = f"give each input its own target, or remove these pairs; {_UNCHECKED}"
+            yield Doubt("fault", _described(each.clip, [*unrelated, each.first][0]), hint)
+        else:
+            hint = f"export both sides with the same frames and framing; {_UNCHECKED}"
+            yield Doubt("fault", f"{_described(each.clip, each.first)}, and vidgen cannot correct that", hint)
+    if len(findings) >= _MOST_DESCRIBED:
+        yield Doubt("fault", f"more pairs may be at fault; the check ended after these {_MOST_DESCRIBED}")
+
+
+def _corrections(findings: Sequence[_Finding]) -> Iterator[Doubt]:
+    found = [(each.clip, fault) for each in findings if each.correction for fault in each.correction.misalignments]
+    for clip, fault in found[:_MOST_DESCRIBED]:
+        remedy = "leaves these out" if fault.is_unrelated else "corrects that"
+        yield Doubt("correctable", f"{_described(clip, fault)}; training {remedy}")
+    if len(found) > _MOST_DESCRIBED:
+        yield Doubt("correctable", f"training makes {len(found) - _MOST_DESCRIBED} more such corrections")
 
 
 def _pair(clip: Clip, index: int) -> tuple[np.ndarray, np.ndarray]:
@@ -93,17 +149,17 @@ def _only_loses_color(given: np.ndarray, target: np.ndarray) -> bool:
     return not is_matte and _fit(given, target) >= _SAME_EDGES
 
 
-def _differing_rates(clips: Sequence[Clip]) -> Iterator[str]:
+def _differing_rates(clips: Sequence[Clip]) -> Iterator[Doubt]:
     for clip in clips:
         source, target = input_of(clip), clip.target
         if source.has_clock and target.has_clock and abs(source.frame_rate / target.frame_rate - 1) > _SAME_RATE:
             rates = f"{source.name} has {float(source.frame_rate):.4g} frames per second, and {target.name}"
-            yield f"{rates} {float(target.frame_rate):.4g}; frames are paired in order, not by time"
+            yield Doubt("note", f"{rates} {float(target.frame_rate):.4g}; frames are paired in order, not by time")
             return
 
 
-def _misalignments(clips: Sequence[Clip], is_thorough: bool, *, needs_common_edges: bool) -> Iterator[str]:
-    """Describe the first fault of each clip. The time that this takes is limited by sampling, unless it is to be thorough."""
+def _findings(clips: Sequence[Clip], *, is_thorough: bool, needs_common_edges: bool) -> tuple[list[_Finding], list[_Finding]]:
+    """Return the misaligned clips, and those of them that are faults. Sampling limits the time, unless it is to be thorough."""
     num_pairs = sum(clip.num_frames for clip in clips)
     num_pixels = sum(clip.num_frames * math.prod(clip.target.size) for clip in clips)
     share = 1.0 if is_thorough else min(1.0, _MOST_PAIRS / num_pairs, _MOST_PIXELS / num_pixels)
@@ -116,18 +172,35 @@ def _misalignments(clips: Sequence[Clip], is_thorough: bool, *, needs_common_edg
     registered = set(spread_over(range(len(clips)), len(clips) if is_thorough or num_pairs > len(clips) else _MOST_REGISTERED))
     in_each = _REGISTERED_IN_CLIP if is_thorough else int(np.clip(_MOST_REGISTERED // len(clips), 1, _REGISTERED_IN_CLIP))
 
+    most_left_out = _MOST_LEFT_OUT * sum(clip.num_frames for clip in clips)
+
+    findings: list[_Finding] = []
     with progress.task("checking the pairs", total) as update:
         num_done = itertools.count(1)
-        for number, (clip, num_windows) in enumerate(zip(clips, windows, strict=True)):
-            fault = find_misalignment(
+
+        def find(clip: Clip, num_registered: int) -> Misalignment | None:
+            return find_misalignment(
                 clip,
-                num_windows=num_windows,
-                num_registered=in_each if number in registered else 0,
+                num_windows=_num_windows(clip, share),
+                num_registered=num_registered,
                 needs_common_edges=needs_common_edges,
                 step=lambda: update(min(total, next(num_done))),
             )
-            if fault is not None:
-                yield _described(clip, fault)
+
+        for number, clip in enumerate(clips):
+            if (first := find(clip, in_each if number in registered else 0)) is not None:
+                findings.append(_Finding(clip, first, corrected(clip, first, lambda part: find(part, _REGISTERED_IN_CLIP))))
+                if len(_faulty(findings, most_left_out)) >= _MOST_DESCRIBED:
+                    break
+    return findings, _faulty(findings, most_left_out)
+
+
+def _faulty(findings: list[_Finding], most_left_out: float) -> list[_Finding]:
+    """Return the clips that cannot be corrected; also those with unrelated pairs, if these are too many to leave out."""
+    if len(findings) > _MOST_CORRECTED:
+        return findings
+    is_mix_up = sum(each.correction.num_unrelated for each in findings if each.correction) > most_left_out
+    return [each for each in findings if each.correction is None or (is_mix_up and each.correction.num_unrelated)]
 
 
 def _num_windows(clip: Clip, share: float) -> int | None:
@@ -142,7 +215,7 @@ def _described(clip: Clip, fault: Misalignment) -> str:
     causes = [_described_offset(fault, fault.first == clip.first)] if fault.offset else []
     causes += [_described_displacement(fault.displacement)] if fault.displacement else []
     if not causes:
-        return f"the pairs may be misaligned: {where}: input and target have hardly any edges in common"
+        return f"the pairs do not match: {where}: input and target have hardly any edges in common"
     return f"the pairs are misaligned: {where}: {'; '.join(causes)}"
 
 
@@ -169,7 +242,7 @@ def _described_offset(fault: Misalignment, is_at_start: bool) -> str:
         return f"the {later} is at least {frames} behind the {earlier}"
     found = f"the {later} is {frames} behind the {earlier}"
     if is_at_start and fault.last is None:
-        return f"{found}; remove {frames} from its start, and from the {earlier}'s end"
+        return found
     return f"{found}, as if frames were dropped from the {earlier} or repeated in the {later}"
 
 

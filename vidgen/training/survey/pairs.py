@@ -23,6 +23,7 @@ from vidgen.training.data.settings import DataSettings
 from vidgen.training.data.sizes import upscale_between
 from vidgen.training.data.wildcards import has_wildcard, matching_files, split_at_wildcard
 from vidgen.training.survey import contents
+from vidgen.training.survey.doubts import Doubt
 from vidgen.training.survey.layout import Layout, pair_command, shown
 from vidgen.training.survey.names import Direction, direction_of, directions_among, kind_by_name, two_families
 from vidgen.training.survey.scenes import show_same_scene
@@ -73,20 +74,25 @@ class Candidate:
         said = " and ".join(map(repr, words))
         why = f"the word{'s' * (len(words) > 1)} {said} in {'their names' if len(words) > 1 else 'the name'}"
         notes = (f"{shown(self.data.root, source)} is the input, by {why}",) if words and not self.direction.is_declared else ()
-        return Layout(self.data, self.data.condition.pictures[0], notes, is_direction_guessed=not words)
+        return Layout(self.data, self.data.condition.pictures[0], notes, is_direction_guessed=not words and self.data.upscale == 1)
 
-    def doubts(self) -> tuple[str, ...]:
-        """Say why they are not read as a pair, if they looked like one."""
+    def doubts(self) -> tuple[Doubt, ...]:
+        """Say why they are not read as a pair, if they looked like one. That is a fault if their names leave no other reading."""
         root, (source, target, words) = self.data.root, self.direction
         both, command = f"{shown(root, source)} and {shown(root, target)}", pair_command(root, source, target)
         if self.is_one_scene and (faults := match_sequences(self.data).faults):
-            return (f"{both} show the same scene, but are not read as a pair; {faults[0]}",)
-        if self.is_one_scene:
+            if self.direction.names_both_roles:
+                hint = "make the two sides match; to learn from one of them alone, name it instead of the folder"
+                return (Doubt("fault", f"{both} show the same scene, but cannot be paired; {faults[0]}", hint),)
+            text = f"{both} show the same scene, but are not read as a pair; {faults[0]}"
+        elif self.is_one_scene:
             other = "" if words else f"; or: {pair_command(root, target, source)}"
-            return (f"{both} show the same scene, but are not read as a pair; to translate one into the other: {command}{other}",)
-        if self.direction.is_named_twice:
-            return (f"{both} are named like a pair, but do not show the same scene; to pair them all the same: {command}",)
-        return ()
+            text = f"{both} show the same scene, but are not read as a pair; to translate one into the other: {command}{other}"
+        elif self.direction.is_named_twice:
+            text = f"{both} are named like a pair, but do not show the same scene; to pair them all the same: {command}"
+        else:
+            return ()
+        return (Doubt("note", text),)
 
     @property
     def _has_videos(self) -> bool:
@@ -151,7 +157,7 @@ def has_pair_of_folders(root: Path, folders: Sequence[str]) -> bool:
     return first_pair(root, filled)[0] is not None
 
 
-def pair_of_videos(root: Path, entries: Sequence[Path]) -> tuple[Direction | None, tuple[str, ...]]:
+def pair_of_videos(root: Path, entries: Sequence[Path]) -> tuple[Direction | None, tuple[Doubt, ...]]:
     """Find a video among the entries that is named as the partner of another video or of a folder, and return any doubts.
 
     Videos such as take_a and take_b are two clips, unlike train_A and train_B. So are walk and walk_final, among further videos.
@@ -173,7 +179,7 @@ def pair_of_videos(root: Path, entries: Sequence[Path]) -> tuple[Direction | Non
     return None, refused[0].doubts() if refused else ()
 
 
-def pair_of_families(root: Path, within: str = "") -> tuple[Layout | None, tuple[str, ...]]:
+def pair_of_families(root: Path, within: str = "") -> tuple[Layout | None, tuple[Doubt, ...]]:
     """Find both sides among the entries of one folder, as in `01_hazy.jpg` and `01_GT.jpg`, and return any doubts.
 
     Args:

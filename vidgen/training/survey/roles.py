@@ -155,11 +155,15 @@ def table_beside(root: Path, folder: str = "") -> str:
 
 def _find_pair(root: Path, pictures: Sequence[str]) -> tuple[Layout | None, list[Candidate]]:
     """Find paired video among or inside some folders, first where names give its direction. Also return what was refused."""
-    pair, refused = first_pair(root, _named_directions(pictures))
-    if pair is not None or _is_data_set(pictures):
+    named = _named_directions(pictures)
+    pair, refused = first_pair(root, named)
+    may_be_shots = pair is not None and named[len(refused)].is_declared  # such as a and b
+    if not may_be_shots and (pair is not None or _is_data_set(pictures)):
         return pair, refused
     shots = [name for name in pictures if (root / name).is_dir() and "/" not in name]
     sides = sides_in_shots(root, shots)
+    if may_be_shots:
+        return pair_in_shots(root, shots, [each for each in directions_among(sides) if each.is_named_twice]) or pair, refused
     if shots and (pair := pair_in_shots(root, shots, directions_among(sides)) or _pair_of_files(root, shots)):
         return pair, refused
     if not refused and len(pictures) == 2 and kind_by_name(pictures[0]) != "target":

@@ -29,6 +29,7 @@ from vidgen.training.data.settings import DataSettings, label_table
 from vidgen.training.data.sizes import flow_size
 from vidgen.training.survey.clips import PhotosError, clips_at, table_written_for
 from vidgen.training.survey.contents import NUM_COMPARED, are_consecutive, can_be_tracked
+from vidgen.training.survey.doubts import Doubt
 from vidgen.training.survey.folders import downloaded, find_layouts
 from vidgen.training.survey.layout import Layout, shown
 from vidgen.training.survey.pairs import given_pair
@@ -54,8 +55,8 @@ class Survey:
         is_exposure_uneven: whether pairs of stills differ mainly in detail, and besides in brightness, each in its own way.
         is_guessed: whether the sides and roles were found in a folder, and not given.
         notes: why it is read like this, a line each.
-        doubts: what may not be as the user meant it, a line each.
-        direction_doubt: the warning for paired video if nothing says which side is the input.
+        doubts: what may not be as the user meant it.
+        direction_doubt: the fault of paired video if nothing says which side is the input.
         other_inputs: the folders of inputs that a data set has, but `data` does not read.
     """
 
@@ -71,8 +72,8 @@ class Survey:
     is_exposure_uneven: bool = False
     is_guessed: bool = False
     notes: tuple[str, ...] = ()
-    doubts: tuple[str, ...] = ()
-    direction_doubt: str | None = None
+    doubts: tuple[Doubt, ...] = ()
+    direction_doubt: Doubt | None = None
     other_inputs: tuple[str, ...] = ()
 
     @property
@@ -98,7 +99,8 @@ def survey(where: str | Path, target: str | Path | None = None, upscale: int | N
     if target is not None:
         return _of_pairs(path, _with_upscale(given_pair(path, Path(paths.expanded(target))).data, upscale))
     if upscale is not None:
-        return _of_pairs(path, _with_upscale(_for_upscaling(path), upscale))
+        data, direction_doubt = _for_upscaling(path)
+        return replace(_of_pairs(path, _with_upscale(data, upscale)), direction_doubt=direction_doubt)
     if rendered.options_of(path) is not None:
         drives = DataSettings(root=path, target="train/images")
         return Survey(path, drives, find_sequences(drives), is_rendered=True)
@@ -114,14 +116,14 @@ def survey(where: str | Path, target: str | Path | None = None, upscale: int | N
     return replace(found, is_guessed=path.is_dir(), notes=notes, doubts=doubts, direction_doubt=layout.direction_doubt)
 
 
-def _for_upscaling(path: Path) -> DataSettings:
-    """Return the paired video in a folder, or else the clips or photos at a path as their own input."""
+def _for_upscaling(path: Path) -> tuple[DataSettings, Doubt | None]:
+    """Return the pairs in a folder and any doubt of their direction, or else the clips or photos as their own input."""
     if path.is_dir():
         with suppress(InputError):
             train, validation = (clips, None) if (clips := clips_at(path)) else _training_splits(path)
             if train.source:
-                return _chosen_folders(train, validation)
-    return given_pair(path, path).data
+                return _chosen_folders(train, validation), train.direction_doubt
+    return given_pair(path, path).data, None
 
 
 def _with_upscale(data: DataSettings, upscale: int | None) -> DataSettings:
@@ -163,7 +165,8 @@ def _training_splits(root: Path) -> tuple[Layout, Layout | None]:
     train, *others = parts
     if others:
         unread = paths.few([os.fspath(other.data.root) for other in others])
-        train = replace(train, doubts=(*train.doubts, f"{unread}: not read in training, which takes one data set at a time"))
+        left_out = Doubt("note", f"{unread}: not read in training, which takes one data set at a time")
+        train = replace(train, doubts=(*train.doubts, left_out))
     return train, next(iter(by_split.get("val", ())), None)
 
 
@@ -175,14 +178,14 @@ def _of_layout(path: Path, train: Layout, validation: Layout | None) -> Survey:
     return replace(found, other_inputs=others, doubts=tuple(_videos_left_out(found)))
 
 
-def _videos_left_out(found: Survey) -> Iterator[str]:
+def _videos_left_out(found: Survey) -> Iterator[Doubt]:
     """Name the videos that lie beside a pair of videos."""
     root, places = found.data.root, (found.data.target, *found.data.condition.pictures)
     if not found.is_paired or not any((root / place).is_file() for place in places):
         return
     if others := [os.fspath(clip) for clip in videos_in(root) if clip.name not in places]:
         pair = " and ".join(shown(root, place) for place in reversed(places))
-        yield f"{paths.few(others)}: not read in training, since {pair} are a pair"
+        yield Doubt("note", f"{paths.few(others)}: not read in training, since {pair} are a pair")
 
 
 def _chosen_folders(train: Layout, validation: Layout | None) -> DataSettings:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Annotated, Any, ClassVar, Literal, Self
+from typing import Annotated, Literal, Self
 
 from pydantic import Field
 
@@ -22,14 +22,6 @@ class StreetHdSettings(GeneratorSettings):
     Its first stages learn from the truth that `vidgen data drive --pairs N --truth` writes. `schedules` then train its
     shading and its occlusion mask on clips.
     """
-
-    earlier_recipe: ClassVar[Mapping[str, Any]] = {
-        "follows_outlines": True,
-        "geometry_steps": 4500,
-        "sequence_steps": 0,
-        "object_steps": 2000,
-        "mask_steps": 0,
-    }
 
     kind: Literal["street-hd"] = "street-hd"
     classes: tuple[Annotated[int, Field(ge=0, le=RIDER)], ...] = ()

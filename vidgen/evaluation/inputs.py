@@ -23,10 +23,10 @@ from vidgen.evaluation.metrics.packaging import NUM_PROBE_FRAMES, Packaging, fin
 from vidgen.evaluation.protocols import Protocol
 from vidgen.evaluation.scanning import scan
 from vidgen.media.arrays import RECOGNIZED, ArrayFormat, holds_ids, is_in_memory
-from vidgen.media.clock import has_clock, timed
+from vidgen.media.clock import at_rate, has_clock, timed
 from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource, ImageSource, VideoSource, list_sources, open_source
 from vidgen.media.labels import LabelTable
-from vidgen.media.partners import check_numbers
+from vidgen.media.partners import check_numbers, with_one_matrix
 
 log = logging.getLogger(__name__)
 
@@ -34,8 +34,6 @@ MAX_ROUNDING_PIXELS = 3
 """By which a fourfold enlargement exceeds a target whose side is no multiple of four."""
 MAX_ASPECT_DIFFERENCE = 0.02
 MAX_FRAME_RATE_DIFFERENCE = 0.01
-_ROUNDING = Fraction(1, 1000)
-"""Seconds by which containers round the times of frames."""
 
 FramesLike = str | Path | Iterable[Any]
 """A file, folder or pattern; or frames: a tensor, an array, or a list or an iterator of those or of PIL images."""
@@ -104,7 +102,7 @@ class Inputs:
         self.own_size: tuple[int, ...] = (0, 0)
         self.cropped_from: tuple[int, ...] | None = None
         self._paper = paper
-        self._streams = {name: _opened(name, where, allow_truncated, arrays) for name, where in places.items()}
+        self._streams = with_one_matrix({name: _opened(name, where, allow_truncated, arrays) for name, where in places.items()})
         self._output = self._streams["output"]
         self._names = {name: getattr(stream, "name", name_of(places[name])) for name, stream in self._streams.items()}
         self.times = array("d", [0.0])
@@ -185,7 +183,13 @@ class Inputs:
             listed = " and ".join(f"the {name} is {width}x{height}" for name, (height, width) in sizes.items())
             raise InputError(f"`protocol`: compares frames without resizing them, but {listed}")
         self.own_size = sizes["output"]
-        self.size = common_size(sizes, self._height)
+        aspects = {name: getattr(stream, "pixel_aspect", 1) for name, stream in self._streams.items()}
+        if len(set(sizes.values())) == 1:  # equal grids of pixels match, whatever shape the files state
+            self.size = common_size(sizes, self._height)
+            return
+        displayed = {name: (height, round(width * aspects[name])) for name, (height, width) in sizes.items()}
+        height, width = common_size(displayed, self._height)
+        self.size = height, min(width, *(size[1] for size in sizes.values())) if set(aspects.values()) != {1} else width
 
     def find_packaging(self) -> Packaging | None:
         """Find the output's bars and overlays, before the frames are read. Of a stream, only the beginning can be looked at."""
@@ -290,20 +294,7 @@ def resampled(stream: Iterable[Any], fps: Fraction | None, assumed: Fraction = F
     Args:
         assumed: frames per second of a stream without a frame rate.
     """
-    if fps is None:
-        yield from stream
-        return
-    shown, end = None, Fraction(0)
-    index = 0
-    rate = _stated_rate(stream) or assumed
-    for time, until, frame in timed(stream, rate):
-        while shown is not None and index / fps < time - _ROUNDING:
-            yield shown
-            index += 1
-        shown, end = frame, until
-    while shown is not None and index / fps < end - _ROUNDING:
-        yield shown
-        index += 1
+    return iter(stream) if fps is None else at_rate(stream, fps, assumed)
 
 
 def _stated_rate(stream: Iterable[Any]) -> Fraction | None:

@@ -6,7 +6,10 @@ from collections.abc import Iterable, Iterator
 from fractions import Fraction
 from typing import Any, TypeGuard
 
-from vidgen.media.sources import Frame, FrameSource
+from vidgen.media.sources import Frame, FrameSource, ImageSource
+
+_TOLERANCE_FRAMES = Fraction(45, 100)
+"""A little less than half, so that rounded times do not decide between two frames that are equally near."""
 
 
 def has_clock(stream: Iterable[Any]) -> TypeGuard[FrameSource]:
@@ -30,4 +33,28 @@ def timed(stream: Iterable[Any], rate: Fraction) -> Iterator[tuple[Fraction, Fra
             stated = (frame.pts - first) * stream.time_base
             start = start if abs(stated - start) <= stream.time_base else stated
             duration = frame.duration * stream.time_base if frame.duration else duration
+        elif isinstance(stream, ImageSource):  # frames may be missing
+            start = frame.pts / rate
         yield start, start + duration, frame
+
+
+def at_rate(stream: Iterable[Any], fps: Fraction, assumed: Fraction) -> Iterator[Any]:
+    """The frames that are shown at the times k / fps. This pairs the frames of clips whose rates differ or vary.
+
+    Times stray from their places, by a field in soft telecine and at random in a phone. So a frame counts from half a frame before
+    its time, at the higher of both rates.
+
+    Args:
+        assumed: frames per second of a stream without a clock.
+    """
+    rate = stream.frame_rate if has_clock(stream) else assumed
+    tolerance = _TOLERANCE_FRAMES / max(fps, rate)
+    shown, end, index = None, Fraction(0), 0
+    for start, until, frame in timed(stream, rate):
+        while shown is not None and index / fps < start - tolerance:
+            yield shown
+            index += 1
+        shown, end = frame, until
+    while shown is not None and (index == 0 or index / fps < end - tolerance):
+        yield shown
+        index += 1

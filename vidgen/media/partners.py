@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
+from typing import TypeVar, cast
 
 from vidgen.errors import InputError
 from vidgen.media import images, paths
-from vidgen.media.frames import FrameSource
+from vidgen.media.frames import FrameSource, VideoSource
 from vidgen.media.numbering import check_same_numbers
+
+Clip = TypeVar("Clip")
 
 ONE_SIZE = "matching frames must have equal sizes"
 
@@ -28,6 +31,15 @@ def check_partners(sources: Sequence[FrameSource]) -> None:
                 f"{other.name}: is {describe_size(other.size)}, but {first.name} is {describe_size(first.size)}; {ONE_SIZE}",
                 hint=turned,
             )
+
+
+def with_one_matrix(clips: Mapping[str, Clip]) -> dict[str, Clip]:
+    """Read all videos that state no color matrix with that of the largest. Scaling a video does not change its matrix."""
+    untagged = {name: clip for name, clip in clips.items() if isinstance(clip, VideoSource) and clip.color.is_matrix_guessed}
+    if not untagged:
+        return dict(clips)
+    matrix = max(untagged.values(), key=lambda clip: clip.size[0] * clip.size[1]).color.matrix
+    return {name: cast("Clip", untagged[name].with_matrix(matrix)) if name in untagged else clip for name, clip in clips.items()}
 
 
 def rotation_hint(files: Sequence[Path], size: Sequence[int], other: Sequence[int]) -> str | None:

@@ -17,10 +17,12 @@ import vidgen
 from vidgen.app.pages import players, templates
 from vidgen.errors import InputError
 from vidgen.media import paths
+from vidgen.media.clock import at_rate
 from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, ImageSource, MappedSource, open_sink, open_source
 from vidgen.media.imaging.panels import add_caption, grid
 from vidgen.media.labels import LabelTable
 from vidgen.media.numbering import check_shift
+from vidgen.media.partners import with_one_matrix
 from vidgen.media.places import table_path
 from vidgen.media.video import Quality
 from vidgen.system import durable, progress
@@ -46,24 +48,21 @@ class Aligned:
 
     @property
     def size(self) -> tuple[int, int]:
-        return self.source.size
+        return self.source.displayed_size
 
     @property
     def time_base(self) -> Fraction:
         return 1 / self.frame_rate if self.resampled else self.source.time_base
 
     def __iter__(self) -> Iterator[Frame]:
-        frames = iter(self.source)
         if not self.resampled:
-            yield from islice(frames, self.num_frames)
+            yield from islice(self.source, self.num_frames)
             return
-        current = next(frames)
-        following, origin = next(frames, None), current.pts
+        frames = at_rate(self.source, self.frame_rate, self.source.frame_rate)
+        frame = next(frames)
         for tick in range(self.num_frames):
-            until = (tick + Fraction(1, 2)) / self.frame_rate
-            while following is not None and (following.pts - origin) * self.source.time_base <= until:
-                current, following = following, next(frames, None)
-            yield Frame(current.pixels, tick, current.name)
+            yield Frame(frame.pixels, tick, frame.name)
+            frame = next(frames, frame)
 
 
 def open_named(named: Sequence[tuple[str | None, Path]], fps: float | None) -> dict[str, FrameSource]:
@@ -79,7 +78,7 @@ def open_named(named: Sequence[tuple[str | None, Path]], fps: float | None) -> d
             label = f"{base} ({len(sources) + 1})"
         options = {"frame_rate": rate} if isinstance(source, ImageSource) else {}
         sources[label] = _open(path, **options)
-    return sources
+    return with_one_matrix(sources)
 
 
 class _ShownLabels(MappedSource):

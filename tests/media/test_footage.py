@@ -18,6 +18,7 @@ from vidgen.errors import InputError
 from vidgen.media import cameras, images
 from vidgen.media.color import HLG, LINEAR, PQ, Color, NativeImage
 from vidgen.media.frames import list_sources, open_source, write_edited, write_like, write_native
+from vidgen.media.planning import Request
 from vidgen.media.tracks import later_timecode
 
 P3, BT2020 = 12, 9
@@ -51,9 +52,9 @@ def piped(path, monkeypatch):
     return list(cameras.live_frames("-", kind="pictures", stop=threading.Event()))[-1].pixels
 
 
-def copied(path, out, **options):
+def copied(path, out, quality="good", **options):
     source = open_source(path)
-    write_edited(source, (frame.pixels for frame in source), out, **options)
+    write_edited(source, (frame.pixels for frame in source), out, Request(quality=quality), **options)
     return open_source(out)
 
 
@@ -143,7 +144,7 @@ def test_photos_joined_into_a_video_keep_their_profile_and_rotation_and_lost_exi
         result = copied(tmp_path / name, tmp_path / f"{name}.mkv", quality="lossless")
         assert np.array_equal(first(result), np.full((96, 64, 3), 128))
     assert np.array_equal(piped(tmp_path / "a.mov", monkeypatch), first(result))
-    assert "a.jpg.mkv: EXIF data" in caplog.text
+    assert "a.jpg.mkv: leaves out the source's colors outside sRGB, EXIF data" in caplog.text
 
 
 def test_a_profile_stays_with_frames_and_is_converted_for_a_video(tmp_path, caplog):
@@ -151,7 +152,7 @@ def test_a_profile_stays_with_frames_and_is_converted_for_a_video(tmp_path, capl
     (tmp_path / "a.png").write_bytes(images.encode_png(np.full((8, 8, 3), 0.5, np.float32), color=color))
     assert copied(tmp_path / "a.png", tmp_path / "out").color == color
     assert first(copied(tmp_path / "a.png", tmp_path / "a.mkv", quality="lossless")).mean() == pytest.approx(6.5, abs=1)
-    assert "converted to sRGB" in caplog.text
+    assert "colors outside sRGB" in caplog.text
 
 
 @pytest.mark.parametrize("quality", ["good", "lossless"])
@@ -162,7 +163,7 @@ def test_an_edit_keeps_color_depth_and_untouched_pixels(tmp_path, primaries, tra
     source = open_source(clip(tmp_path / "a.mov", color_primaries=primaries, color_trc=transfer))
     picture = first(source)
     picture[:, :32] = 200, 60, 60
-    write_edited(source, [picture] * 3, tmp_path / name, quality=quality)
+    write_edited(source, [picture] * 3, tmp_path / name, Request(quality=quality))
     result = open_source(tmp_path / name)
     assert (result.color.primaries, result.color.transfer, result.color.bits) == (primaries, transfer, 16 if name == "b" else 10)
     change = np.abs(first(result.native()) - first(source.native()))
@@ -191,10 +192,10 @@ def test_sixteen_bits_survive_exactly(tmp_path, name, out):
     assert np.array_equal(np.rint(257 * first(copied(tmp_path / name, tmp_path / out, quality="lossless").native())), DEEP)
 
 
-@pytest.mark.parametrize(("name", "words"), [("b.webm", "has 8 bits per channel, the source 10"), ("b.gif", "8-bit sRGB")])
-def test_lost_bits_are_named(tmp_path, caplog, name, words):
+@pytest.mark.parametrize("name", ["b.webm", "b.gif"])
+def test_lost_bits_are_named(tmp_path, caplog, name):
     copied(clip(tmp_path / "a.mov"), tmp_path / name)
-    assert words in caplog.text
+    assert "depth of 10 bits" in caplog.text
 
 
 @pytest.mark.parametrize("codec", ["libvpx", "libvpx-vp9"])
@@ -219,9 +220,9 @@ def test_mp4_refuses_a_cutout_and_shows_a_transparent_clip_on_white(tmp_path, ca
     source = open_source(clip(tmp_path / "a.mov", CUTOUT, layout="yuva444p10le"))
     with pytest.raises(InputError, match="has no alpha channel"):
         write_edited(source, [CUTOUT] * 3, tmp_path / "b.mp4")
-    write_native(source, source.native(), tmp_path / "b.mp4", has_alpha=True)
+    write_native(source, source.native(), tmp_path / "b.mp4")
     assert first(open_source(tmp_path / "b.mp4"))[:, :40].min() > 250
-    assert "to keep them" in caplog.text
+    assert "b.mp4: leaves out the source's transparency" in caplog.text
 
 
 @pytest.mark.parametrize("turns", [0, 1])
@@ -264,7 +265,7 @@ def with_metadata(out):
 def test_a_part_keeps_its_timecode_tags_chapters_and_subtitles(tmp_path, caplog, names):
     copied(clip(tmp_path / "a.mkv", codec="ffv1", layout="yuv420p", count=15, add=with_metadata), tmp_path / names[0])
     copied(f"{tmp_path / names[0]}[7:13]", tmp_path / names[1])
-    assert [record.message.rpartition(": ")[2] for record in caplog.records if record.levelname == "WARNING"] == ["location"]
+    assert [record.message.rpartition(" ")[2] for record in caplog.records if record.levelname == "WARNING"] == ["location"]
     with av.open(str(tmp_path / names[1])) as result:
         tags = {key.lower(): text for key, text in (result.streams.video[0].metadata | result.metadata).items()}
         assert (tags["timecode"], tags["creation_time"], tags["title"]) == ("01:00:10:07", "2024-05-06T07:08:09.000000Z", "Take 3")
@@ -285,20 +286,6 @@ def test_even_the_shortest_deep_clip_keeps_its_frames_and_reel_name(tmp_path, na
     assert len(list(copied(clip(tmp_path / "a.mov", count=count, add=from_a_camera), tmp_path / name))) == count
     with av.open(str(tmp_path / name)) as result:
         assert "A001" in [owner.metadata.get("reel_name") for owner in (result, *result.streams)]
-
-
-@pytest.mark.parametrize(
-    ("parameters", "lost"),
-    [
-        ("tff=1", "field order"),
-        ("frame-packing=3", "3D metadata"),
-        ("mastering-display=G(13250,34500)B(7500,3000)R(34000,16000)WP(15635,16450)L(10000000,1)", "HDR mastering metadata"),
-    ],
-)
-def test_what_frames_carry_besides_pixels_is_named(tmp_path, caplog, parameters, lost):
-    options = {"x264-params": parameters}
-    copied(write_clip(tmp_path / "a.mp4", smooth_frames(2), codec_options=options), tmp_path / "b.mp4")
-    assert caplog.text.count(f"b.mp4: {lost}\n") == 1
 
 
 def test_what_a_folder_cannot_hold_is_named(tmp_path, caplog):

@@ -441,7 +441,7 @@ def test_a_full_disk_is_told_and_leaves_no_litter(tmp_path, name):
         return "written"
 
     answer = in_child(task, 60)
-    assert "no space left to write" in answer
+    assert "the file is larger than" in answer
     assert str(tmp_path / name) in answer
     assert answer.endswith("| []")
 
@@ -462,7 +462,7 @@ def test_a_full_disk_while_standard_input_is_kept_is_told(tmp_path):
         return "opened"
 
     answer = in_child(task)
-    assert "no space left to write" in answer
+    assert "the file is larger than" in answer
     assert answer.endswith("| []")
 
 

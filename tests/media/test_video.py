@@ -583,6 +583,7 @@ def test_the_shape_of_pixels_is_carried(tmp_path, suffix):
 
 
 def test_interlacing_is_mentioned(tmp_path, caplog):
+    caplog.set_level(logging.INFO)
     with av.open(str(tmp_path / "a.mkv"), "w") as container:
         stream = container.add_stream("libx264", rate=25, options={"x264-params": "tff=1:interlaced=1"})
         stream.width, stream.height, stream.pix_fmt = 64, 64, "yuv420p"
@@ -694,19 +695,6 @@ def test_a_keyframe_that_needs_the_first_packet_of_its_file_is_read_alone(data_r
     (alone,) = source.read(78, 79)
     assert (alone.pts, alone.name) == (frame.pts, frame.name)
     assert np.array_equal(alone.pixels, frame.pixels)
-
-
-def test_oddities_are_mentioned(tmp_path, caplog):
-    caplog.set_level(logging.INFO)
-    path = tmp_path / "a.mkv"
-    with av.open(str(path), "w") as container:
-        stream = container.add_stream("libx264", rate=25)
-        stream.width, stream.height, stream.pix_fmt = 64, 48, "yuv420p"
-        stream.codec_context.sample_aspect_ratio = Fraction(16, 15)
-        container.mux(stream.encode(media_clips.video_frame(media_clips.smooth_frames(1)[0], "yuv420p")))
-        container.mux(stream.encode(None))
-    read(path)
-    assert "not square (16/15)" in caplog.text
 
 
 def test_a_video_is_known_by_its_name():

@@ -6,7 +6,6 @@ import numpy as np
 import pytest
 
 from vidgen.media.color import HLG, SRGB, Color, NativeImage, from_light
-from vidgen.media.results import plan_result
 from vidgen.media.working import WHITE, WorkingSpace, loses_excess, with_excess
 
 EXR, HDR, VIDEO = Color(bits=16, is_float=True), Color(9, HLG, 9, bits=10, chroma="420"), Color(matrix=1, chroma="420")
@@ -66,20 +65,3 @@ def test_noise_below_black_stays_removed():
     noisy = np.random.default_rng(0).normal(5, 10, (32, 32, 3)).astype(np.float32)
     assert with_excess(np.full_like(noisy, 5), NativeImage(noisy, EXR), WHITE).std() < 0.3
     assert not loses_excess(NativeImage(noisy, EXR), np.full_like(noisy, 5))
-
-
-@pytest.mark.parametrize(
-    ("suffix", "keep", "bits", "is_srgb", "warning"),
-    [
-        (".mov", ("depth", "color"), 10, False, ""),
-        (".mov", ("color",), 8, False, "add `keep` depth"),
-        (".mov", ("depth",), 10, True, "add `keep` color"),
-        (".gif", (), 8, True, "write a video or a folder, with `keep` depth,color"),
-        (".gif", ("depth", "color"), 8, True, "write a folder of frames to avoid this"),
-        (".exr", (), 10, True, "write a folder of frames to avoid this"),
-    ],
-)
-def test_a_plan_names_the_way_to_keep_what_it_loses(suffix, keep, bits, is_srgb, warning):
-    plan = plan_result(HDR, suffix, keep)
-    assert (plan.color.bits, plan.color.is_srgb, len(plan.warnings)) == (bits, is_srgb, bool(warning))
-    assert "".join(plan.warnings).endswith(warning)

@@ -21,7 +21,7 @@ from vidgen.animation.cinemagraph.steering import Steering, largest_side
 from vidgen.animation.clip_loop import MAX_LOOP_FRAMES, loop_clip
 from vidgen.animation.images import InputImage, Size, check_size, size_text
 from vidgen.animation.options import Shape, SingleImageOptions, Walk
-from vidgen.animation.results import Animation, Plan
+from vidgen.animation.results import Animation, NativeFrames, Plan
 from vidgen.animation.still_part import MovingPart, exposed_like, find_moving_part, over_still
 from vidgen.animation.video_texture import training
 from vidgen.animation.video_texture.footage import CLIP_FILE, Footage, inside_black_bars, read_footage
@@ -124,8 +124,6 @@ def is_plain_loop(walk: Walk, options: SingleImageOptions) -> bool:
 def _variation(clip: FrameSource, walk: Walk, options: SingleImageOptions, part: MovingPart) -> Animation:
     if not part.mask.all() and walk.shape != Shape():
         raise ConfigError("`size` and `aspect`: cannot be used with masks, since a masked variation keeps the shape of its clip")
-    if not clip.color.is_plain:
-        log.warning("%s: a variation is converted to 8-bit sRGB; `loop` without a `method` keeps the clip's colors", clip.name)
     if clip.has_variable_rate():
         log.warning(
             "%s: a variation is written at a constant frame rate; `loop` without a `method` keeps the clip's frame times", clip.name
@@ -135,7 +133,8 @@ def _variation(clip: FrameSource, walk: Walk, options: SingleImageOptions, part:
     moving = resize_labels(part.mask, still.shape[:2])
     if not moving.all():  # a variation mixes all frames, so it has the clip's usual exposure
         still = exposed_like(still, animation.original[len(animation.original) // 2], moving)
-    return replace(animation, frames=over_still(animation.frames, still, moving))
+    native = None if clip.color.is_plain else NativeFrames(clip.color, iter(()))  # new frames, in the clip's color and depth
+    return replace(animation, frames=over_still(animation.frames, still, moving), native=native)
 
 
 def _patch_variation(clip: FrameSource, walk: Walk, options: SingleImageOptions) -> Animation:

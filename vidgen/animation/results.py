@@ -16,10 +16,11 @@ import numpy as np
 from vidgen.animation.budget import ScalePlan, TrainingPlan
 from vidgen.animation.cinemagraph.motion import PhotoMotion
 from vidgen.animation.images import size_text
+from vidgen.media import film
 from vidgen.media.arrays import UNIT_RANGE, ValueRange, to_tensor
 from vidgen.media.color import SRGB, Color, NativeImage
-from vidgen.media.results import storable_color
-from vidgen.media.sinks import open_sink
+from vidgen.media.planning import nearest_color
+from vidgen.media.sinks import WITHOUT_ALPHA, is_folder, open_sink, suffix_of
 from vidgen.media.video import Quality
 
 if TYPE_CHECKING:
@@ -125,7 +126,9 @@ class Animation:
 def open_writer(animation: Animation, path: str | Path, **options: Any) -> Iterator[Callable[[np.ndarray], None]]:
     """Provide a function that writes each frame of an animation with its time and color; `options` go to `open_sink`."""
     timing, native = animation.timing, animation.native
-    color = SRGB if native is None else storable_color(native.color, path)
+    own = SRGB if native is None else native.color
+    suffix = film.EXR if own.is_float and is_folder(path) else suffix_of(path)
+    color = nearest_color(own, suffix)
     starts = itertools.accumulate(timing.durations, initial=0) if timing else itertools.count()
     durations = iter(timing.durations if timing else ())
     with open_sink(
@@ -134,12 +137,13 @@ def open_writer(animation: Animation, path: str | Path, **options: Any) -> Itera
         frame_rate=animation.frame_rate,
         pixel_aspect=animation.pixel_aspect,
         color=color,
+        frame_suffix=suffix,
         num_frames=animation.num_frames,
         **options,
     ) as sink:
 
         def write(frame: np.ndarray) -> None:
-            pixels = np.ascontiguousarray(frame[:, :, :3])
+            pixels = np.ascontiguousarray(NativeImage(frame, SRGB).shown() if suffix in WITHOUT_ALPHA else frame)
             sink.write(pixels if native is None else native.restored(pixels, color), next(starts), next(durations, None))
 
         yield write

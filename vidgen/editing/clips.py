@@ -15,8 +15,8 @@ import numpy as np
 
 import vidgen
 from vidgen.editing.instance_ids import ShortIds, holds_instances
-from vidgen.editing.obscured_source import ObscuredSource
 from vidgen.editing.overlaps import Overlaps
+from vidgen.editing.retouched_source import RetouchedSource
 from vidgen.errors import ConfigError, InputError
 from vidgen.labeling.words import class_named, names_identifier, single_names
 from vidgen.media import labels as tables
@@ -25,8 +25,6 @@ from vidgen.media.anonymity import anonymized
 from vidgen.media.frames import (
     FOLDER_FRAME_RATE,
     FrameSource,
-    Quality,
-    check_alpha,
     files_read,
     open_source,
     output_place,
@@ -42,7 +40,7 @@ from vidgen.media.labels import LabelTable, instance_ids
 from vidgen.media.mattes import open_masks
 from vidgen.media.partners import check_numbers
 from vidgen.media.places import table_path
-from vidgen.media.results import check_keep
+from vidgen.media.planning import Request, plan_result
 from vidgen.models.scene.edits import Edit, Maps, Selection
 from vidgen.models.scene.footage import Footage
 from vidgen.models.scene.matching import identical_frame
@@ -112,26 +110,21 @@ class Editor(Renderer):
         matte: Place | None = None,
         cutout: Place | None = None,
         plate: Place | None = None,
-        quality: Quality = "good",
-        keep: Sequence[str] = (),
+        request: Request | None = None,
         overwrite: bool = False,
         inputs: Sequence[Path] = (),
     ) -> None:
         """Write the edited video, the edited label maps, and layers; all of them completely, or none.
 
         Args:
-            keep: with "alpha", the video and the plate get the alpha of the clip.
+            request: the quality, and what to keep of the clip; by default everything.
             inputs: further files that the edit reads.
 
         Raises:
-            InputError: a format has no alpha channel, but needs one.
+            InputError: see `plan_result`.
             OutputError: an output exists or cannot be written.
         """
-        if cutout is not None:
-            check_alpha(cutout)
-        for place in (video, plate):
-            if place is not None:
-                check_keep(keep, place)
+        request = request or Request()
         wanted = (video, self.frame), (plate, self.plate), (cutout, self.cutout), (matte, self.matte)
         videos = [(out, render) for out, render in wanted if out is not None]
         places = [output_place(out) for out, _ in videos]
@@ -141,8 +134,8 @@ class Editor(Renderer):
         clip, timing, count = self.sources.clip, self.sources.timing, self.scene.num_frames
         if clip is not None and edit.obscured:
             clip = timing = anonymized(clip)
-            if not clip.color.is_plain or clip.color.has_alpha:  # the result takes what 8-bit sRGB lacks from its source
-                clip = ObscuredSource(clip, functools.partial(self.obscure, edit=edit))
+        if clip is not None:
+            plan_results(clip, request, video, plate, cutout)
         with durable.claim(places, inputs=[*self.sources.files, *inputs], overwrite=overwrite) as claim, durable.together():
             for out, render in videos:
                 first = render(0, edit)  # it waits for the background, which must not count toward the time left
@@ -150,11 +143,19 @@ class Editor(Renderer):
                 frames = progress.follow(rendered, f"rendering {Path(out).name}", count)
                 if clip is None or render == self.matte:  # a matte is data, which the clip's color space must not change
                     timed = (replace(frame, pixels=pixels) for pixels, frame in zip(frames, timing, strict=True))
-                    write_like(timing, timed, out, quality=quality, claim=claim)
+                    write_like(timing, timed, out, quality=request.quality, claim=claim)
                 else:
-                    write_edited(clip, frames, out, keep=keep, quality=quality, claim=claim)
+                    write_edited(self._carried(clip, edit, render), frames, out, request, claim=claim)
             if labels is not None:
                 self._write_maps(edit, labels, claim)
+
+    def _carried(self, clip: FrameSource, edit: Edit, render: Callable[[int, Edit], np.ndarray]) -> FrameSource:
+        """The source from which a rendering takes what 8-bit sRGB lacks. It is obscured and rearranged alike, at full depth."""
+        if clip.color.is_plain and not clip.is_transparent():
+            return clip
+        if render == self.cutout:
+            return RetouchedSource(clip, functools.partial(self.obscure, edit=edit))
+        return RetouchedSource(clip, functools.partial(self.carry, edit=edit, is_plate=render == self.plate))
 
     def _map_paths(self, labels: Place) -> list[Place]:
         return [labels, *[Path(labels).with_name(f"{Path(labels).stem}.instances.mkv")] * (self.sources.instances is not None)]
@@ -176,6 +177,17 @@ class Editor(Renderer):
                     sinks[1].write(short_ids.convert(maps.instances), frame.pts, frame.duration)
         durable.write_json(table_path(out), table.to_dict())
         durable.write_json(sidecar_path(out), {"vidgen": vidgen.__version__, "input": source.name})
+
+
+def plan_results(clip: FrameSource, request: Request, video: Place | None, plate: Place | None, cutout: Place | None) -> None:
+    """Check that the results of an edit lose nothing of their clip by surprise.
+
+    Raises:
+        InputError: see `plan_result`.
+    """
+    for out, adds_alpha in ((cutout, True), (video, False), (plate, False)):
+        if out is not None:
+            plan_result(clip, out, replace(request, adds_alpha=adds_alpha))
 
 
 def open_editor(

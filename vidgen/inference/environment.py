@@ -19,6 +19,7 @@ from vidgen.errors import DISTRIBUTION, VidgenError, install_hint
 from vidgen.inference.backends import choice
 from vidgen.inference.backends.graphs import ENGINES, engine_version
 from vidgen.media.frames import open_sink, open_source
+from vidgen.media.sinks import STILL_SUFFIXES
 from vidgen.models.kernels import choice as kernels
 from vidgen.models.runtime import bf16_is_fast
 from vidgen.system import cpus, file_types
@@ -107,7 +108,7 @@ def _formats(folder: Path) -> dict[str, str]:
 
 
 def _round_trip(path: Path) -> str:
-    num_frames = 1 if path.suffix in (".png", ".exr") else 3
+    num_frames = 1 if path.suffix in STILL_SUFFIXES else 3
     with open_sink(path, time_base=Fraction(1, 25), frame_rate=Fraction(25)) as sink:
         for index in range(num_frames):
             sink.write(np.full((64, 96, 3), 80 * index, np.uint8), index)

@@ -49,11 +49,13 @@ from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import LabelTable
 from vidgen.media.partners import check_partners
 from vidgen.media.paths import expanded
+from vidgen.media.planning import Request
 from vidgen.media.working import WorkingSource
 from vidgen.models.conditions.builder import ConditionBuilder
 from vidgen.models.conditions.settings import ConditionSettings, FileInput
 from vidgen.models.scene.footage import Footage
 from vidgen.system import durable, plugins
+from vidgen.system.keeping import parse_keep
 from vidgen.types import Size
 
 if TYPE_CHECKING:
@@ -225,6 +227,7 @@ class Model:
         keep_plans: bool = False,
         layout: str | None = None,
         value_range: ValueRange | None = None,
+        allow_truncated: bool = False,
         **specific: Any,
     ) -> Inputs:
         """Open the inputs of a video.
@@ -242,6 +245,7 @@ class Model:
             keep_plans: has an effect only on models that plan their scene.
             layout: the order of the axes of a tensor or an array, such as "TCHW", if its shape is ambiguous.
             value_range: the values of black and white in frames that are not uint8, such as (-1, 1). Floats in 0..1 need none.
+            allow_truncated: use the readable frames of a truncated or damaged video.
             specific: the keywords that a subclass adds.
 
         Raises:
@@ -255,7 +259,7 @@ class Model:
         first, *others = self.inputs or (FileInput("pictures", "picture", None),)
         rate = frame_rate or FOLDER_FRAME_RATE
         arrays = ArrayFormat(layout, value_range)
-        open_part = partial(open_input, arrays=arrays, start=start, end=end)
+        open_part = partial(open_input, arrays=arrays, start=start, end=end, allow_truncated=allow_truncated)
         main: FrameSource = open_part(where, first, self.table, frame_rate=rate)
         named = {**(further or {}), **({} if instances is None else {"instances": instances})}
         others += [item for item in self._optional_inputs if item.name in named]
@@ -603,6 +607,7 @@ class Translation:
         min_box_size: int | None = None,
         on_frame: Callable[[Translated], None] | None = None,
         keep: str | Sequence[str] = (),
+        allow_loss: bool = False,
     ) -> dict[str, Any]:
         """Write the video, completely or not at all, and a JSON file beside it that says how it was made.
 
@@ -616,8 +621,9 @@ class Translation:
             annotation_format: further formats within that folder: yolo, mot, cityscapes or coco (with polygons), as in "yolo,mot".
             min_box_size: the pixels that the longer side of a box must have in those; 10 by default.
             on_frame: called with each new frame, in the thread that writes it.
-            keep: what else to keep of footage: depth, color or alpha, as in "depth,alpha". Models of paired video keep the first
-                two anyway.
+            keep: keep only some of the footage's depth, color and alpha, as in "depth,color"; by default all that the format holds.
+                Models of paired video keep the first two anyway.
+            allow_loss: accept a result that lacks something else of its source, such as closed captions.
 
         Returns:
             the content of the JSON file.
@@ -628,15 +634,16 @@ class Translation:
         main = self.inputs.template
         formats = AnnotationOptions.parse(annotation_format, min_box_size, has_folder=annotations is not None)
         is_sheet = side_by_side or self._is_sheet
-        clip = TranslatedClip(self.model.facts, self.inputs, path, keep=keep, is_sheet=is_sheet)
+        request = Request(parse_keep(keep), allow_loss, quality)
+        clip = TranslatedClip(self.model.facts, self.inputs, path, request, is_sheet=is_sheet)
         place = output_place(path, single=main.single)
         folder = None if annotations is None else durable.Output(Path(expanded(annotations)), "folder")
         places = [place, sidecar_place(path), *filter(None, [folder])]
         with nullcontext(claim) if claim else durable.claim(places, inputs=self.inputs.files, overwrite=overwrite) as held:
             started = time.monotonic()
             model, lay_out = self._prepare(side_by_side=side_by_side)
-            sink = clip.result.open(quality=quality, single=main.single, claim=held)
-            settings = [type(self).__name__, side_by_side, quality, folder is not None, bool(formats.formats), *clip.keep]
+            sink = clip.result.open(single=main.single, claim=held)
+            settings = [type(self).__name__, side_by_side, quality, folder is not None, bool(formats.formats), *clip.settings]
             details: dict[str, Any] = {}
 
             def record(count: int, num_resumed: int) -> None:

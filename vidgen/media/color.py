@@ -72,6 +72,7 @@ class Color:
         profile: an ICC profile other than sRGB, which takes the place of primaries and transfer.
         is_float: whether the file holds linear light of any range, as OpenEXR does. Native pixels have sRGB's curve all the same.
         has_alpha: whether the file has an alpha channel, even one that hides nothing.
+        is_matrix_guessed: whether the file states no matrix.
     """
 
     primaries: int = BT709
@@ -83,6 +84,7 @@ class Color:
     profile: bytes | None = None
     is_float: bool = False
     has_alpha: bool = field(default=False, compare=False)
+    is_matrix_guessed: bool = field(default=False, compare=False)
 
     @property
     def is_srgb(self) -> bool:

@@ -61,6 +61,8 @@ _HD_WIDTH, _SD_HEIGHT = 1280, 576
 """To mpv, an untagged video is high definition from this width on, or above this height."""
 _OTHER_MATRICES = {8: "YCgCo", 10: "BT.2020 constant luminance", 12: "chroma-derived", 13: "chroma-derived", 14: "ICtCp"}
 _ALPHA_DECODERS = {"vp8": "libvpx", "vp9": "libvpx-vp9"}
+_NO_TIMECODE = "00:00:00:00"
+"""MPEG-2 always has one, so encoders count from here."""
 _FLOATS = ("f16le", "f32le")
 _GRAY = {"gray": "gray", "gray16le": "gray16le", "gray16be": "gray16le"}
 _LINEAR_WARNING = (
@@ -106,23 +108,23 @@ if "_missing_" not in vars(SideDataType):
 def decode_image(content: bytes, codec: str, name: str) -> NativeImage | None:
     """The pixels of an image file in one of FFmpeg's codecs; None if it cannot be decoded. `name` is for messages."""
     try:
-        frame = _decode_still(content, codec)
-        return _to_native(frame, _tagged_color(frame, codec), VideoReformatter(), name)
+        packet, decoder = av.Packet(len(content)), _decoder(codec)  # FFmpeg's own buffer, with the padding that decoders read into
+        packet.update(content)
+        frame = [*decoder.decode(packet), *decoder.decode(None)][0]
+        return _to_native(frame, _tagged_color(frame, codec, None), VideoReformatter(), name)
     except (av.FFmpegError, IndexError, ValueError):
         return None
 
 
-def _decode_still(content: bytes, codec: str) -> Any:
-    packet = av.Packet(len(content))  # FFmpeg's own buffer, with the padding that decoders read into
-    packet.update(content)
-    decoder = _decoder(codec)
-    return [*decoder.decode(packet), *decoder.decode(None)][0]
-
-
 class Conversion:
-    """Converts the decoded frames of a stream to arrays, cropped and upright."""
+    """Converts the decoded frames of a stream to arrays, cropped and upright.
 
-    def __init__(self, name: str, stream: Any) -> None:
+    Args:
+        untagged_matrix: for frames that state none, in place of the one that their size suggests.
+    """
+
+    def __init__(self, name: str, stream: Any, untagged_matrix: int | None = None) -> None:
+        self._untagged_matrix = untagged_matrix
         self._name, self._reformatter = name, VideoReformatter()
         self._aspect = Fraction(stream.sample_aspect_ratio or 1)
         self._margins = _container_crop(stream)
@@ -142,7 +144,7 @@ class Conversion:
 
     def color(self, frame: Any) -> Color:
         """The color of a frame: by its tags, or else by an ICC profile for RGB."""
-        color = _tagged_color(frame, self._codec)
+        color = _tagged_color(frame, self._codec, self._untagged_matrix)
         if frame.color_primaries == UNSPECIFIED and (profile := self.side_data(frame, "ICC_PROFILE")):
             with suppress(*PROFILE_ERRORS):
                 return color if is_srgb_profile(profile) else replace(color, profile=profile)
@@ -152,6 +154,15 @@ class Conversion:
         """(height, width) of the arrays, and the width of their pixels by their height."""
         height, width = (part.stop - part.start for part in self._window(frame))
         return ((width, height), 1 / self._aspect) if self._orientation(frame).transposed else ((height, width), self._aspect)
+
+    def timecode(self, frame: Any) -> str | None:
+        """The timecode in the stream itself: in a group of pictures of MPEG-2, or beside a frame of H.264 or HEVC."""
+        stated = frame.metadata.get("timecode")
+        return None if stated == _NO_TIMECODE else stated
+
+    def is_upright(self, frame: Any) -> bool:
+        """Whether a frame is shown as it is stored."""
+        return self._orientation(frame) == Orientation()
 
     def native(self, frame: Any, *, deep: bool = True) -> NativeImage:
         """A frame in its own color, and if `deep`, with all its bits.
@@ -186,16 +197,12 @@ class Conversion:
         return self._displayed(frame, converted.to_ndarray())
 
     def _displayed(self, frame: Any, pixels: np.ndarray) -> np.ndarray:
-        if self._aspect != 1:
-            log_once(
-                logging.WARNING, f"{self._name}: pixels are not square ({self._aspect}); videos keep this aspect, images cannot"
-            )
         if frame.interlaced_frame:
-            log_once(logging.WARNING, f"{self._name}: interlaced; both fields are read as one frame, so moving objects look combed")
+            log_once(logging.INFO, f"{self._name}: interlaced; both fields are read as one frame")
         return np.ascontiguousarray(self._orientation(frame).apply(pixels[self._window(frame)]))
 
-    def _orientation(self, frame: Any) -> _Orientation:
-        return _Orientation.of(self.side_data(frame, "DISPLAYMATRIX"))
+    def _orientation(self, frame: Any) -> Orientation:
+        return Orientation.of(self.side_data(frame, "DISPLAYMATRIX"))
 
     def _window(self, frame: Any) -> tuple[slice, slice]:
         """Rows and columns without the margins that the container hides, or that our writer adds to odd sizes."""
@@ -232,7 +239,7 @@ def _container_crop(stream: Any) -> tuple[int, ...]:
 
 
 @dataclass(frozen=True)
-class _Orientation:
+class Orientation:
     """The rotation and mirroring that turn stored images upright: exchange rows and columns, then reverse axes."""
 
     transposed: bool = False
@@ -240,22 +247,27 @@ class _Orientation:
     columns_reversed: bool = False
 
     @staticmethod
-    def of(matrix: bytes | None) -> _Orientation:
+    def of(matrix: bytes | None) -> Orientation:
         """From the display matrix: (x, y) is shown at (a x + c y, b x + d y); other angles are rounded to a multiple of 90
         degrees."""
         if matrix is None:
-            return _Orientation()
+            return Orientation()
         a, b, _, c, d, *_ = struct.unpack("<9i", matrix)
         if abs(a) + abs(d) >= abs(b) + abs(c):
-            return _Orientation(False, d < 0, a < 0)
-        return _Orientation(True, b < 0, c < 0)
+            return Orientation(False, d < 0, a < 0)
+        return Orientation(True, b < 0, c < 0)
+
+    @staticmethod
+    def of_exif(code: int) -> Orientation:
+        """From the tag of EXIF and TIFF, 1 to 8."""
+        return Orientation(code in (5, 6, 7, 8), code in (3, 4, 7, 8), code in (2, 3, 6, 7))
 
     def apply(self, pixels: np.ndarray) -> np.ndarray:
         upright = pixels.swapaxes(0, 1) if self.transposed else pixels
         return upright[:: -1 if self.rows_reversed else 1, :: -1 if self.columns_reversed else 1]
 
 
-def _tagged_color(frame: Any, codec: str) -> Color:
+def _tagged_color(frame: Any, codec: str, untagged_matrix: int | None) -> Color:
     """The color of a frame. Without tags, it follows the convention of players: BT.709 for high definition, BT.601 below."""
     layout = frame.format
     primaries, transfer = (BT709 if code in (0, UNSPECIFIED, 3) else int(code) for code in (frame.color_primaries, frame.color_trc))
@@ -268,15 +280,17 @@ def _tagged_color(frame: Any, codec: str) -> Color:
     if layout.is_rgb or len(layout.components) < 3:
         return Color(primaries, transfer, bits=bits, has_alpha=has_alpha)
     usual = BT709 if frame.width >= _HD_WIDTH or frame.height > _SD_HEIGHT else BT601
-    matrix = int(frame.colorspace) if frame.colorspace in _MATRICES else usual
+    is_guessed = frame.colorspace not in _MATRICES
+    matrix = (untagged_matrix or usual) if is_guessed else int(frame.colorspace)
     chroma = "420" if layout.chroma_height(4) < 4 else "422" if layout.chroma_width(4) < 4 else "444"
-    return Color(primaries, transfer, matrix, frame.color_range == ColorRange.JPEG, bits, chroma, has_alpha=has_alpha)
+    is_full_range = frame.color_range == ColorRange.JPEG
+    return Color(primaries, transfer, matrix, is_full_range, bits, chroma, has_alpha=has_alpha, is_matrix_guessed=is_guessed)
 
 
 def _to_native(frame: Any, color: Color, reformatter: VideoReformatter, name: str, *, deep: bool = True) -> NativeImage:
     has_alpha = color.has_alpha
     if color.is_float:
-        pixels = _from_floats(frame, color.bits, has_alpha, name)
+        pixels = _from_floats(frame, color.bits, name)
     elif deep and color.bits > 8:
         full = reformatter.reformat(frame, format=planar_format(color, has_alpha), interpolation=_SCALING, threads=1)
         pixels = cv2.transform(cv2.merge(_planes(full, "<u2")).astype(np.float32), _levels_to_rgb(color, has_alpha)[:-1])
@@ -293,24 +307,30 @@ def _to_native(frame: Any, color: Color, reformatter: VideoReformatter, name: st
     return NativeImage(without_opaque_alpha(pixels), color)
 
 
-def _from_floats(frame: Any, bits: int, has_alpha: bool, name: str) -> np.ndarray:
-    """Native pixels with sRGB's curve for those of OpenEXR, which are linear light, premultiplied by alpha."""
+def _from_floats(frame: Any, bits: int, name: str) -> np.ndarray:
     if len(frame.planes) < len(frame.format.components):
         raise ValueError(f"{frame.format.name} is not supported")
-    planes = [_finite(plane.astype(np.float32), name) for plane in _planes(frame, f"<f{bits // 8}")]
-    light = np.dstack([planes[index] for index in ((2, 0, 1) if frame.format.is_rgb else (0, 0, 0))])
-    if has_alpha:
-        light /= np.where(planes[3] > 0, planes[3], 1)[..., None]
-    return 255 * np.dstack([from_light(light), *planes[3:]])
+    planes = _planes(frame, f"<f{bits // 8}")
+    order = (2, 0, 1) if frame.format.is_rgb else (0, 0, 0)
+    return of_light(np.dstack([*(planes[index] for index in order), *planes[3:]]), name)
 
 
-def _finite(plane: np.ndarray, name: str) -> np.ndarray:
-    """Replace NaN by 0, and infinity by the brightest value, so that it leaves no dark spot in a highlight."""
-    is_finite = np.isfinite(plane)
-    if is_finite.all():
-        return plane
-    log_once(logging.WARNING, f"{name}: has pixels that are NaN or infinite; they are read as 0, or as the brightest value")
-    return np.nan_to_num(plane, posinf=plane.max(initial=1, where=is_finite), neginf=0)
+def of_light(light: np.ndarray, name: str, *, is_premultiplied: bool = True) -> np.ndarray:
+    """Native pixels with sRGB's curve for linear light, [H,W,3] or [H,W,4]. `name` is for messages.
+
+    NaN becomes 0, and infinity the brightest value, so that it leaves no dark spot in a highlight.
+    """
+    light = np.ascontiguousarray(light, np.float32)
+    if not cv2.checkRange(light)[0]:
+        log_once(logging.WARNING, f"{name}: has pixels that are NaN or infinite; they are read as 0, or as the brightest value")
+        planes = cv2.split(light)
+        light = cv2.merge([np.nan_to_num(each, posinf=each.max(initial=1, where=np.isfinite(each)), neginf=0) for each in planes])
+    colors, alpha = light[..., :3], light[..., 3:]
+    if not alpha.size:
+        return 255 * from_light(colors)
+    if is_premultiplied:
+        colors = colors / np.where(alpha > 0, alpha, 1)  # a glow without alpha stays
+    return 255 * np.dstack([from_light(colors), alpha])
 
 
 def to_frame(pixels: np.ndarray, pixel_format: str, color: Color, reformatter: VideoReformatter) -> Any:

@@ -164,6 +164,7 @@ def decode(
     first_pts: int | None = None,
     can_seek: bool = True,
     accepts_damage: bool = False,
+    untagged_matrix: int | None = None,
 ) -> Iterator[tuple[np.ndarray, int, int | None]]:
     """Frames of a video with their pts, one at a time, upright; and for the last one, its duration, if stated.
 
@@ -174,6 +175,7 @@ def decode(
         first_pts: leave out the frames before this time.
         can_seek: whether the file states the times of its frames, so that decoding may start at the keyframe before `first_pts`.
         accepts_damage: leave out the frames that cannot be decoded, and take broken ones as they are.
+        untagged_matrix: see `Conversion`.
 
     Raises:
         DamagedVideoError: a frame cannot be decoded; all good frames before it were given.
@@ -187,7 +189,8 @@ def decode(
             if held is not None:
                 yield held
             if conversion is None:
-                conversion, size, end = Conversion(name, stream), (frame.width, frame.height), stated_end(stream.container, stream)
+                conversion, size = Conversion(name, stream, untagged_matrix), (frame.width, frame.height)
+                end = stated_end(stream.container, stream)
                 end_pts = None if end is None else round(end / stream.time_base)
             if (frame.width, frame.height) != size:
                 found = f"{frame.width}x{frame.height}, but earlier frames are {'x'.join(map(str, size or ()))}"

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-import logging
 import os
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, replace
 from fractions import Fraction
@@ -22,30 +21,37 @@ from vidgen.media.color import BT709, RGB, SRGB, Color
 from vidgen.media.containers import reason_of
 from vidgen.media.decoding import FrameKind
 from vidgen.media.journal import Journal, Packet
+from vidgen.media.presentation import FRAME_PACKINGS, PLAIN, SEPARATE_VIEWS, Presentation, with_fields
 from vidgen.system import cpus, file_types
-
-log = logging.getLogger(__name__)
 
 Quality = Literal["draft", "good", "lossless"]
 
 _MP4_OPTIONS = {"movflags": "+faststart"}
-_MP4_TAGS = {"creation_time", "timecode", "title", "comment"}
+_MP4_TAGS = {"creation_time", "timecode", "title", "comment", "artist", "copyright"}
 """Tags that have a place of their own. Others need a list of all tags, in which FFmpeg repeats the creation time."""
 # Sound often starts slightly before time 0; the muxer would delay the images to match.
 _MATROSKA_OPTIONS = {"avoid_negative_ts": "disabled"}
 _MUXER_OPTIONS = {"mp4": _MP4_OPTIONS, "mov": _MP4_OPTIONS, "matroska": _MATROSKA_OPTIONS, "webm": _MATROSKA_OPTIONS}
+_FIELD_ORDERS = {"tff": 4, "bff": 5}
+"""AV_FIELD_TB and AV_FIELD_BT, which FFmpeg's own program states for interleaved fields."""
 _LEAST_HEVC_SIDE = 64
 """Pixels of one coding tree unit; x265 refuses some smaller frames."""
 
 
 @dataclass(frozen=True)
 class Encoding:
-    """An encoder, its pixel format and its options; `even` if sides must be even."""
+    """An encoder, its pixel format and its options; `even` if sides must be even. It states its `presentation`."""
 
     codec: str
     pixel_format: str
     options: dict[str, str]
     even: bool = False
+    presentation: Presentation = PLAIN
+
+    @property
+    def chroma(self) -> str:
+        """Its subsampling."""
+        return next((layout for layout in ("420", "422") if layout in self.pixel_format), "444")
 
     def color_for(self, color: Color) -> Color:
         """A color with the matrix and the depth of the pixel format."""
@@ -68,8 +74,16 @@ _VP9 = {"draft": {"crf": "40", "cpu-used": "6"}, "good": {"crf": "24", "cpu-used
 _FFV1 = {"level": "3", "slices": "4", "slicecrc": "1", "g": "1"}
 
 
-def encoding_for(suffix: str, quality: Quality, pixels: np.ndarray, kind: FrameKind, color: Color = SRGB) -> Encoding:
-    """The best encoding of `pixels` for a file with this suffix; docs/footage.md has the table.
+def encoding_for(
+    suffix: str,
+    quality: Quality,
+    pixels: np.ndarray,
+    kind: FrameKind,
+    color: Color = SRGB,
+    presentation: Presentation = PLAIN,
+    pixel_aspect: Fraction = Fraction(1),
+) -> Encoding:
+    """The best encoding of `pixels` for a file with this suffix.
 
     Raises:
         InputError: labels anywhere but in .mkv, or a quality that the format lacks.
@@ -82,24 +96,84 @@ def encoding_for(suffix: str, quality: Quality, pixels: np.ndarray, kind: FrameK
             )
         formats = {(2, "uint8"): "gray", (2, "uint16"): "gray16le", (3, "uint8"): "bgr0"}
         return Encoding("ffv1", formats[pixels.ndim, str(pixels.dtype)], _FFV1)
+    return encoding_of(suffix, quality, pixels.shape[:2], color, pixels.shape[2] == 4, presentation, pixel_aspect)
+
+
+def encoding_of(
+    suffix: str,
+    quality: Quality,
+    size: Sequence[int],
+    color: Color,
+    has_alpha: bool,
+    presentation: Presentation = PLAIN,
+    pixel_aspect: Fraction = Fraction(1),
+) -> Encoding:
+    """The best encoding of pictures with this (height, width); docs/footage.md has the table.
+
+    PyAV cannot put HDR10 into any container, 3D into any but Matroska, or a pixel aspect into Matroska. So these need a codec that
+    states them itself.
+
+    Raises:
+        InputError: the format lacks the quality.
+    """
     if suffix == ".gif":
         if quality == "lossless":
             raise InputError(".gif: limited to 256 colors, so never lossless", hint="write .mkv, or choose another quality")
         return Encoding("gif", "pal8", {})
-    has_alpha = pixels.shape[2] == 4
-    if quality == "lossless" or (has_alpha and suffix == ".mkv"):
-        return _lossless_encoding(suffix, color, has_alpha)
-    if suffix == ".webm":
-        return Encoding("libvpx-vp9", "yuva420p" if has_alpha else "yuv420p", {"b:v": "0", "row-mt": "1", **_VP9[quality]})
-    if suffix == ".mov" and (has_alpha or (color.bits > 8 and color.chroma == "444")):
-        return Encoding("prores_ks", "yuva444p10le" if has_alpha else "yuv444p10le", {"profile": "4444"})
-    if suffix == ".mov" and color.bits > 8 and color.chroma == "422":
-        return Encoding("prores_ks", "yuv422p10le", {"profile": "hq" if quality == "good" else "proxy"}, even=True)
-    if color.bits > 8 and min(pixels.shape[:2]) >= _LEAST_HEVC_SIDE:  # few players decode H.264 with 10 bits
-        # With B-frames, x265 gives clips of one or two frames arbitrary decoding times.
-        parameters = f"bframes=0:chromaloc=1:log-level=none:pools={cpus.codec_threads() or '*'}"
-        return Encoding("libx265", "yuv420p10le", {**_X265[quality], "x265-params": parameters}, even=True)
-    return Encoding("libx264", "yuv420p10le" if color.bits > 8 else "yuv420p", _X264[quality], even=True)
+    is_matroska = suffix in (".mkv", ".webm")
+    needs_x264 = bool(presentation.stereo and not is_matroska)
+    is_anamorphic = suffix == ".mkv" and pixel_aspect != 1
+    needs_mpeg = (presentation.is_hdr10 or needs_x264 or is_anamorphic) and suffix != ".webm" and not has_alpha
+    if quality == "lossless" or (suffix == ".mkv" and (has_alpha or (color.bits > 10 and not presentation.is_hdr10))):
+        if needs_mpeg and color.bits <= 10:
+            encoding = _lossless_encoding(".mp4", color, has_alpha)
+        else:
+            encoding = _png_encoding(color, has_alpha) if is_anamorphic else _lossless_encoding(suffix, color, has_alpha)
+    elif suffix == ".webm":
+        encoding = Encoding("libvpx-vp9", "yuva420p" if has_alpha else "yuv420p", {"b:v": "0", "row-mt": "1", **_VP9[quality]})
+    elif suffix == ".mov" and not needs_mpeg and (has_alpha or (color.bits > 8 and color.chroma == "444")):
+        encoding = Encoding("prores_ks", "yuva444p10le" if has_alpha else "yuv444p10le", {"profile": "4444"})
+    elif suffix == ".mov" and not needs_mpeg and color.bits > 8 and color.chroma == "422":
+        encoding = Encoding("prores_ks", "yuv422p10le", {"profile": "hq" if quality == "good" else "proxy"}, even=True)
+    else:
+        chroma = color.chroma if suffix != ".mp4" and color.bits > 8 else "420"
+        if presentation.field_order and size[0] % 4 in (1, 2) and chroma == "420":  # each field needs an even number of rows
+            chroma = "422"
+        layout = f"yuv{chroma}p{'10le' if color.bits > 8 else ''}"
+        # Few players decode H.264 with 10 bits, but x265 has neither fields nor 3D.
+        if color.bits > 8 and min(size) >= _LEAST_HEVC_SIDE and not (needs_x264 or presentation.field_order):
+            # With B-frames, x265 gives clips of one or two frames arbitrary decoding times.
+            parameters = f"bframes=0:chromaloc=1:log-level=none:pools={cpus.codec_threads() or '*'}"
+            encoding = Encoding("libx265", layout, {**_X265[quality], "x265-params": parameters}, even=True)
+        else:
+            encoding = Encoding("libx264", layout, _X264[quality], even=True)
+    return _presenting(encoding, presentation, is_matroska)
+
+
+def _presenting(encoding: Encoding, wanted: Presentation, is_matroska: bool) -> Encoding:
+    """Add the options with which an encoder states as much of a presentation as it can."""
+    is_x264, is_x265 = encoding.codec.startswith("libx264"), encoding.codec == "libx265"
+    has_fields = is_x264 or encoding.codec in ("prores_ks", "ffv1")
+    has_stereo = wanted.stereo != SEPARATE_VIEWS if is_matroska else is_x264 and wanted.stereo in FRAME_PACKINGS
+    kept = replace(wanted, field_order=wanted.field_order if has_fields else None, stereo=wanted.stereo if has_stereo else None)
+    options = dict(encoding.options)
+    if kept.field_order and encoding.codec != "ffv1":
+        options["flags"] = "+ildct"
+    if not (is_x264 or is_x265):
+        return replace(encoding, options=options, presentation=replace(kept, mastering_display=None, light_levels=None))
+    stated = {
+        "mastering-display" if is_x264 else "master-display": kept.mastering_display,
+        "cll" if is_x264 else "max-cll": kept.light_levels,
+        "frame-packing": None if is_matroska else FRAME_PACKINGS.get(kept.stereo or ""),
+    }
+    if parameters := [f"{name}={value}" for name, value in stated.items() if value is not None]:
+        key = "x264-params" if is_x264 else "x265-params"
+        options[key] = ":".join(filter(None, [options.get(key), *parameters]))
+    return replace(encoding, options=options, even=encoding.even or bool(is_x264 and kept.field_order), presentation=kept)
+
+
+def _png_encoding(color: Color, has_alpha: bool) -> Encoding:
+    return Encoding("png", "rgba" if color.bits == 8 else "rgba64be" if has_alpha else "rgb48be", {})
 
 
 def _lossless_encoding(suffix: str, color: Color, has_alpha: bool) -> Encoding:
@@ -113,7 +187,7 @@ def _lossless_encoding(suffix: str, color: Color, has_alpha: bool) -> Encoding:
         deep = conversion.planar_format(replace(color, bits=min(color.bits, 16)), has_alpha)
         return Encoding("ffv1", deep if color.bits > 8 else "bgra" if has_alpha else "bgr0", _FFV1)
     if suffix == ".mov" and (has_alpha or color.bits > (8 if color.matrix == RGB else 10)):
-        return Encoding("png", "rgba" if color.bits == 8 else "rgba64be" if has_alpha else "rgb48be", {})
+        return _png_encoding(color, has_alpha)
     return Encoding("libx264", "yuv444p10le", {"qp": "0"}) if color.bits > 8 else Encoding("libx264rgb", "rgb24", {"qp": "0"})
 
 
@@ -147,6 +221,8 @@ class VideoWriter:
         color: of the frames to come.
         has_alpha: whether the frames that `replay` gets had alpha.
         pixel_aspect: width of a pixel by its height.
+        presentation: stated as far as the format can; see `encoding_of`.
+        tags: for the container, besides those of `origin`.
     """
 
     def __init__(
@@ -164,7 +240,10 @@ class VideoWriter:
         color: Color = SRGB,
         has_alpha: bool = False,
         pixel_aspect: Fraction = Fraction(1),
+        presentation: Presentation = PLAIN,
+        tags: Mapping[str, str] | None = None,
     ) -> None:
+        self.presentation, self.tags = presentation, tags or {}
         self.pixel_aspect, self.origin, self.color, self.has_alpha = pixel_aspect, origin, color, has_alpha
         self._durations: dict[int, int] = {}
         self._stream: Any = None
@@ -254,6 +333,8 @@ class VideoWriter:
         encoder.time_base = self.time_base
         if self.pixel_aspect != 1:
             encoder.sample_aspect_ratio = self.pixel_aspect
+        if order := self._encoding.presentation.field_order:
+            encoder.field_order = _FIELD_ORDERS[order]
         conversion.tag(encoder, self._stored)
 
     def _mux(self, packets: list[Any]) -> None:
@@ -287,11 +368,10 @@ class VideoWriter:
     def _start(self, pixels: np.ndarray, pts: int) -> None:
         self._delay = max(0, -pts)  # times below 0 would make an edit list that hides the frame
         self._start_time = max(0, pts) * self.time_base
-        self._encoding = encoding = encoding_for(self.suffix, self.quality, pixels, self.kind, self.color)
+        self._encoding = encoding = encoding_for(
+            self.suffix, self.quality, pixels, self.kind, self.color, self.presentation, self.pixel_aspect
+        )
         self._stored = encoding.color_for(self.color) if self.kind == "pictures" else SRGB
-        if self._stored.bits < min(self.color.bits, 16):
-            advice = "a lossless .mkv or a folder of frames keeps up to 16"
-            log.warning("%s: has %d bits per channel, the source %d; %s", self.name, self._stored.bits, self.color.bits, advice)
         height, width = pixels.shape[:2]
         self._margin = (height % 2, width % 2) if encoding.even else (0, 0)
         muxer = file_types.VIDEOS[self.suffix].writer
@@ -305,6 +385,9 @@ class VideoWriter:
         self._configure_encoder()
         if encoding.codec == "libx265" and muxer != "matroska":
             self._encoder.codec_tag = "hvc1"  # the only one that Apple's players open
+        if encoding.presentation.stereo and muxer in ("matroska", "webm"):
+            stream.metadata["stereo_mode"] = encoding.presentation.stereo
+        self._container.metadata.update(self.tags)
         self._reformatter = VideoReformatter()
         self._palette = _Palette(stream.width, stream.height, self.time_base) if encoding.pixel_format == "pal8" else None
         self._copies: list[tracks.TrackCopy] = []
@@ -312,6 +395,7 @@ class VideoWriter:
             self._copies += tracks.open_tracks(self.audio, "audio", self._container, self._closing)
         if self.origin is not None and muxer != "gif":
             self._copies += tracks.open_tracks(self.origin, "subtitles", self._container, self._closing)
+            self._copies += tracks.open_tracks(self.origin, "video", self._container, self._closing)
             tracks.copy_metadata(self.origin, self._container)
         if muxer in ("mp4", "mov") and set(self._container.metadata) - _MP4_TAGS:
             self._container.options["movflags"] += "+use_metadata_tags"
@@ -323,6 +407,8 @@ class VideoWriter:
         layout = self._encoding.pixel_format if self._palette is None else "rgb24"
         frame = conversion.to_frame(padded, layout, self._stored, self._reformatter)
         frame.pts, frame.time_base = pts, self.time_base
+        if order := self._encoding.presentation.field_order:
+            frame = with_fields(frame, order)
         return [frame] if self._palette is None else self._palette.apply(frame)
 
     def _finish(self) -> None:

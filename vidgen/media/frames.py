@@ -7,6 +7,9 @@ from __future__ import annotations
 
 import os
 from collections import Counter
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from fractions import Fraction
 from pathlib import Path
 
@@ -52,6 +55,7 @@ __all__ = [
     "NegativeSource",
     "Quality",
     "VideoSource",
+    "accepting_damage",
     "check_alpha",
     "check_output",
     "files_read",
@@ -69,6 +73,17 @@ __all__ = [
 ]
 
 _MAX_LIST_BYTES = 64 << 20
+_accepts_damage = ContextVar("accepts_damage", default=False)
+
+
+@contextmanager
+def accepting_damage(is_allowed: bool) -> Iterator[None]:
+    """Within the context, `open_source` has `allow_truncated` if that is allowed; for a command whose steps each open the clip."""
+    token = _accepts_damage.set(is_allowed)
+    try:
+        yield
+    finally:
+        _accepts_damage.reset(token)
 
 
 def open_source(
@@ -94,7 +109,7 @@ def open_source(
         raise InputError(
             f"{paths.display(location)}: URLs are not supported", hint="download the file first, or pipe it in and give -"
         )
-    cut = cut.with_bounds(start, end)
+    cut, allow_truncated = cut.with_bounds(start, end), allow_truncated or _accepts_damage.get()
     if location == "-":
         return StandardInput(kind, cut, allow_truncated)
     path = Path(location)
@@ -176,11 +191,7 @@ def _listed(path: Path) -> list[str]:
 
 
 def _is_image_pattern(location: str) -> bool:
-    return paths.is_pattern(location) and _has_frame_suffix(Path(location)) and not os.path.lexists(location)
-
-
-def _has_frame_suffix(path: Path) -> bool:
-    return images.is_image(path) or images.is_dpx_or_exr(path)
+    return paths.is_pattern(location) and images.is_frame_file(Path(location)) and not os.path.lexists(location)
 
 
 def _is_frame(path: Path) -> bool:
@@ -257,7 +268,7 @@ def _image_files(path: Path) -> list[Path] | None:
     if paths.is_glob(location) and not os.path.lexists(path):
         matches = paths.matching_glob(location)
         return matches if _are_frames(matches) else None
-    return [path] if _has_frame_suffix(path) and not images.is_animation(path) else None
+    return [path] if images.is_frame_file(path) and not images.is_animation(path) else None
 
 
 def _single_match(pattern: str) -> Path:

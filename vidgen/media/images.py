@@ -6,6 +6,7 @@ import io
 import itertools
 import logging
 import math
+import re
 import warnings
 import zlib
 from collections.abc import Iterator, Sequence
@@ -20,13 +21,15 @@ import numpy as np
 from PIL import ExifTags, Image, ImageCms, ImageColor, ImageOps, ImageSequence, UnidentifiedImageError
 
 from vidgen.errors import InputError, LossyLabelsError
-from vidgen.media import exr, integrity, paths
+from vidgen.media import film, integrity, paths
 from vidgen.media.color import (
     HLG,
     LINEAR,
     PQ,
     PROFILE_ERRORS,
     SRGB,
+    VIDEO_BLACK,
+    VIDEO_RANGES,
     Color,
     NativeImage,
     is_srgb_profile,
@@ -35,8 +38,9 @@ from vidgen.media.color import (
     to_uint8,
     without_opaque_alpha,
 )
-from vidgen.media.conversion import decode_image, log_once
+from vidgen.media.conversion import log_once
 from vidgen.media.panoptic import from_bdd_bitmask
+from vidgen.media.positions import states_position
 from vidgen.system import durable, file_types
 
 log = logging.getLogger(__name__)
@@ -49,27 +53,29 @@ ANIMATION_SUFFIX = ".apng"
 SUFFIXES = frozenset(file_types.IMAGES) - {ANIMATION_SUFFIX}
 _FORMATS = tuple(sorted({"GIF", *(kind.reader for kind in file_types.IMAGES.values())}))
 DPX_EXR_SUFFIXES = (".dpx", ".exr")
-"""Frames from scanners and renderers, which only FFmpeg decodes."""
+"""Frames from scanners and renderers, which Pillow does not decode."""
 _LABEL_FORMATS = ("PNG", "BMP", "TIFF", "PPM", "GIF")
 _PHOTO_QUALITY = 95
 _INVERSE_ORIENTATIONS = {6: 8, 8: 6}
 """The other orientations of EXIF undo themselves."""
 _ORIENTATION_TAG = 0x0112
-_CAMERA_TAGS = {ExifTags.Base.Make, ExifTags.Base.DateTime, ExifTags.Base.Copyright, ExifTags.Base.GPSInfo}
+_CREDITS = (ExifTags.Base.Artist, ExifTags.Base.Copyright)
+_CAMERA_TAGS = (ExifTags.Base.Make, ExifTags.Base.Model, ExifTags.Base.DateTime, ExifTags.Base.ImageDescription)
+_UNKEPT_DETAILS = {ExifTags.Base.MakerNote, ExifTags.IFD.Interop, ExifTags.Base.ExifImageWidth, ExifTags.Base.ExifImageHeight}
+"""A maker note may hold a position and a preview."""
 _MAX_ANIMATION_FRAMES = 100_000
 _UNTIMED_MILLISECONDS = 100
 """Milliseconds for which browsers show an animation frame without a stated duration."""
 _WEBP_QUALITIES: dict[str, dict[str, int]] = {"draft": {"quality": 60}, "good": {"quality": 90}, "lossless": {"lossless": True}}
 _TIFF_BITS, _TIFF_PHOTOMETRIC = 258, 262
 _FEW_LEVELS = 32
-_TIFF_MIN_IS_WHITE, _TIFF_MIN_IS_BLACK = 0, 1
+_TIFF_MIN_IS_WHITE = 0
 _PNG_HEADER_BYTES = 33
 _SRGB_GAMMA, _SAME_GAMMA = 2.2, 0.05
-_VIDEO_GAMMA = 1.961
-"""FFmpeg writes this for the curve of BT.601, BT.709 and BT.2020, whose values vidgen shows as they are."""
+_VIDEO_GAMMAS = (1.961, 2.8)
+"""FFmpeg writes these for the curves of BT.601, BT.709 and BT.2020, and of PAL, whose values vidgen shows as they are."""
 _LEAST_GAMMA, _MOST_GAMMA = 0.9, 3.0
 """Others are mistakes, such as the reciprocal that some programs write."""
-_MAX_FILE_BYTES = 1 << 30
 _SIXTEEN_BIT_MODES = ("I;16", "I;16L", "I;16B", "I;16N", "I")
 
 PillowImage = Image.Image
@@ -86,6 +92,16 @@ def is_image(path: Path) -> bool:
 def is_dpx_or_exr(path: Path) -> bool:
     """Whether `path` has the suffix of DPX or OpenEXR."""
     return path.suffix.lower() in DPX_EXR_SUFFIXES
+
+
+def is_frame_file(path: Path) -> bool:
+    """Whether `path` has the suffix of an image, of DPX or of OpenEXR."""
+    return is_image(path) or is_dpx_or_exr(path)
+
+
+def _is_of_film(path: Path) -> bool:
+    """Whether only OpenImageIO reads a file."""
+    return is_dpx_or_exr(path) or (path.suffix.lower() in film.TIFF and film.holds_light(path))
 
 
 def is_still(path: Path) -> bool:
@@ -168,9 +184,8 @@ def read_size(path: Path) -> tuple[int, int]:
     Raises:
         InputError: as for `read_image`.
     """
-    if is_dpx_or_exr(path):
-        height, width = read_native(path).pixels.shape[:2]
-        return height, width
+    if _is_of_film(path):
+        return film.read_header(path).size
     with _opened(path, several=True) as image:
         width, height = image.size
         is_turned = image.format != "TIFF" and image.getexif().get(_ORIENTATION_TAG, 1) >= 5  # Pillow turns a TIFF's size
@@ -198,16 +213,44 @@ def is_turned(path: Path) -> bool:
 
 def has_alpha(path: Path) -> bool:
     """Whether an image or an animation may have transparent parts."""
+    if _is_of_film(path):
+        return film.read_header(path).color.has_alpha
     with _opened(path, several=True) as image:
         return image.has_transparency_data
 
 
-def left_out(path: Path) -> list[str]:
-    """What an image file holds that its result does not."""
-    if is_dpx_or_exr(path):
-        return [f"{path.suffix[1:].upper()} headers"]
+def _read_exif(path: Path) -> Image.Exif:
+    if not is_image(path) or _is_of_film(path):
+        return Image.Exif()
     with _opened(path, several=True) as image:
-        return ["EXIF data"] if _CAMERA_TAGS & image.getexif().keys() else []
+        exif = image.getexif()
+        exif.get_ifd(ExifTags.IFD.Exif)  # that of a TIFF is read from the open file
+        return exif
+
+
+def kept_exif(path: Path, *, is_anonymized: bool) -> Image.Exif:
+    """The EXIF data for the result of an image: no position, no thumbnail, and only the credits if it hides someone."""
+    own, kept = _read_exif(path), Image.Exif()
+    for tag in _CREDITS if is_anonymized else (*_CREDITS, *_CAMERA_TAGS):
+        if isinstance(text := own.get(tag), str) and text.strip("\0 ") and not (is_anonymized and states_position(text)):
+            kept[tag] = text
+    details = {tag: value for tag, value in own.get_ifd(ExifTags.IFD.Exif).items() if tag not in _UNKEPT_DETAILS}
+    if details and not is_anonymized:
+        kept[ExifTags.IFD.Exif] = details
+    return kept
+
+
+def read_credits(path: Path, *, is_anonymized: bool) -> dict[str, str]:
+    """The Artist and the Copyright of an image, which other formats can hold too."""
+    exif = kept_exif(path, is_anonymized=is_anonymized)
+    return {tag.name: exif[tag] for tag in _CREDITS if tag in exif}
+
+
+def lost_exif(path: Path, *, is_kept: bool) -> list[str]:
+    """What the result of an image lacks of its EXIF data, if that is kept or if only the credits are."""
+    exif = _read_exif(path)
+    has_more = any(tag in exif for tag in (*_CAMERA_TAGS, ExifTags.IFD.Exif))
+    return ["location"] * (ExifTags.IFD.GPSInfo in exif) + ["EXIF data"] * (has_more and not is_kept)
 
 
 def read_image(path: Path) -> np.ndarray:
@@ -290,26 +333,27 @@ def read_native(path: Path, *, deep: bool = True) -> NativeImage:
     Raises:
         InputError: as for `read_image`.
     """
-    if is_dpx_or_exr(path):
-        paths.check_file(path)
-        content, sequence = paths.read_bounded(path, _MAX_FILE_BYTES), paths.display(path.with_name(f"*{path.suffix}"))
-        if (frame := decode_image(content, path.suffix[1:].lower(), sequence)) is None:
-            raise InputError(f"{paths.display(path)}: damaged, or a kind of {path.suffix[1:].upper()} that FFmpeg does not read")
-        return frame
+    if _is_of_film(path):
+        return film.read(path)
     with _opened(path) as image:
-        orientation = image.getexif().get(_ORIENTATION_TAG, 1)  # loading a TIFF removes the tag
+        has_deep_colors = _stored_top(image) > 255 and image.mode in ("RGB", "RGBA")
+        codes = _png_color_codes(path) if image.format == "PNG" else b""
         _load(path, image)
         if image.mode == "F":
             raise InputError(f"{paths.display(path)}: has floating-point values; expected 8 or 16 bits per channel")
         native = _of_upright(path, ImageOps.exif_transpose(image))
-        if image.mode in _SIXTEEN_BIT_MODES:
-            return native
-        if image.format == "PNG" and (codes := _png_color_codes(path)):
-            native = replace(native, color=Color(codes[0], codes[1]))
-        native = replace(native, color=replace(native.color, has_alpha=image.has_transparency_data))
-        if (deep or not native.color.is_srgb) and _has_deep_colors(path, image):
-            return _deepened(path, str(image.format), native, orientation)
-        return native
+        color = Color(codes[0], codes[1]) if len(codes) == 4 and image.mode not in _SIXTEEN_BIT_MODES else native.color
+        native = NativeImage(native.pixels, replace(color, has_alpha=image.has_transparency_data))
+    if has_deep_colors and (deep or not color.is_srgb):  # Pillow reads only 8 bits of them
+        native = NativeImage(film.read(path).pixels, replace(native.color, bits=16))
+    return _in_full_range(native) if codes[3:] == b"\0" else native
+
+
+def _in_full_range(image: NativeImage) -> NativeImage:
+    """Stretch the levels of video, 16 to 235, or 256 times those with 16 bits. Source: ITU-T H.273, section 8.3."""
+    levels = image.pixels[..., :3] * np.float32(257 / 256 if image.color.bits > 8 else 1)
+    colors = (levels - VIDEO_BLACK) * np.float32(255 / VIDEO_RANGES[0])
+    return NativeImage(image.color.stored(np.dstack([colors, image.pixels[..., 3:]])), image.color)
 
 
 def _of_upright(path: Path, image: Image.Image) -> NativeImage:
@@ -342,34 +386,28 @@ def _in_rgb(path: Path, image: Image.Image, profile: bytes | None) -> NativeImag
     return NativeImage(np.ascontiguousarray(without_opaque_alpha(pixels)), color)
 
 
-def _has_deep_colors(path: Path, image: Any) -> bool:
+def _stored_top(image: Any) -> int:
+    """The highest level that a file can store, before Pillow scales it. It must not be loaded yet."""
     if image.format == "TIFF":
-        return 16 in image.tag_v2.get(_TIFF_BITS, ())
-    return bool(image.format == "PNG" and _bytes_at(path, 24, 1)[0] == 16)
+        return int(2 ** max(image.tag_v2.get(_TIFF_BITS, (1,))) - 1)
+    if image.format not in ("PNG", "PPM") or not image.tile:
+        return 255
+    codec, _, _, layout = image.tile[0]
+    if codec in ("ppm", "ppm_plain") and image.mode != "1":
+        return int(layout[1])
+    bits = re.search(r";(\d+)", str(layout))  # such as L;4 and RGB;16B
+    return int(2 ** int(bits[1]) - 1) if bits else 255
 
 
-def _deepened(path: Path, kind: str, coarse: NativeImage, orientation: int) -> NativeImage:
-    """All 16 bits of a color image. Pillow reads 8; FFmpeg reads all, but not from every kind of TIFF, so both are compared."""
-    if (deep := decode_image(paths.read_bounded(path, _MAX_FILE_BYTES), kind.lower(), paths.display(path))) is not None:
-        pixels = deep.pixels.swapaxes(0, 1) if orientation >= 5 else deep.pixels
-        pixels = np.ascontiguousarray(
-            pixels[:: -1 if orientation in (3, 4, 7, 8) else 1, :: -1 if orientation in (2, 3, 6, 7) else 1]
-        )
-        if pixels.shape == coarse.pixels.shape and np.abs(pixels - coarse.pixels).max() <= 1:
-            return NativeImage(pixels, replace(coarse.color, bits=16))
-    _note(logging.WARNING, path, f"only 8 of 16 bits can be read from this kind of {kind}")
-    return coarse
-
-
-def _png_color_codes(path: Path) -> bytes | None:
-    """The chunk cICP, which Pillow skips: primaries and transfer as videos state them. It outranks a profile."""
+def _png_color_codes(path: Path) -> bytes:
+    """The chunk cICP, which Pillow skips: primaries, transfer, matrix and range as videos state them. It outranks a profile."""
     with open(path, "rb") as file:
         file.seek(_PNG_HEADER_BYTES)
         while (header := file.read(8))[4:] not in (b"IDAT", b""):
             if header[4:] == b"cICP":
-                return file.read(2)
+                return file.read(4)
             file.seek(int.from_bytes(header[:4], "big") + 4, io.SEEK_CUR)
-    return None
+    return b""
 
 
 def _color_of_gamma(image: Image.Image) -> Color | None:
@@ -383,7 +421,7 @@ def _color_of_gamma(image: Image.Image) -> Color | None:
     gamma = 1 / stated
     if math.isclose(gamma, _SRGB_GAMMA, rel_tol=_SAME_GAMMA) or not _LEAST_GAMMA <= gamma <= _MOST_GAMMA:
         return None
-    if round(gamma, 3) == _VIDEO_GAMMA:
+    if round(gamma, 3) in _VIDEO_GAMMAS:
         return None
     if math.isclose(gamma, 1, rel_tol=_SAME_GAMMA):
         return Color(transfer=LINEAR)
@@ -396,28 +434,14 @@ def read_values(path: Path) -> np.ndarray:
     Raises:
         InputError: as for `read_image`.
     """
-    if path.suffix.lower() == ".exr":
-        return exr.read_depth(path)
+    if path.suffix.lower() == film.EXR:
+        return film.read_depth(path)
     try:
         return _read_stored_values(path)
-    except InputError as error:
-        if not isinstance(error.__cause__, UnidentifiedImageError) or (values := _decode_floats(path)) is None:
+    except InputError as error:  # Pillow lacks PFM in color, and TIFF with 64 bits or with floats in color
+        if not isinstance(error.__cause__, UnidentifiedImageError) or path.suffix.lower() not in (".pfm", *film.TIFF):
             raise
-        return values
-
-
-def _decode_floats(path: Path) -> np.ndarray | None:
-    """Decode what Pillow cannot: PFM in color, and TIFF with 64 bits or with floats in color. None for any other file."""
-    if path.suffix.lower() not in (".pfm", ".tif", ".tiff"):
-        return None
-    try:
-        values = cv2.imdecode(np.frombuffer(paths.read_bounded(path, _MAX_FILE_BYTES), np.uint8), cv2.IMREAD_UNCHANGED)
-    except cv2.error:
-        return None
-    if values is None or values.dtype.kind != "f":
-        return None
-    integrity.check_size(paths.display(path), values.shape[1], values.shape[0])
-    return values if values.ndim == 2 else values[..., 2::-1]
+    return film.read_numbers(path)
 
 
 def _read_stored_values(path: Path) -> np.ndarray:
@@ -478,9 +502,9 @@ def read_label_image(path: Path) -> tuple[np.ndarray, np.ndarray | None]:
             raise LossyLabelsError(
                 f"{name}: {image.format} changes label ids; a label map needs a lossless file", hint="save labels as PNG"
             )
+        top = _highest_level(path, image)  # first, since looking for EXIF data loads a PNG
         if image.getexif().get(_ORIENTATION_TAG, 1) != 1:
             raise InputError(f"{name}: a label map must not have an EXIF rotation", hint="save it upright, without EXIF data")
-        top = _highest_level(path, image)
         _load(path, image)
         pixels = np.array(image)
         if image.mode == "P":
@@ -521,7 +545,7 @@ def _ramp(top: int) -> np.ndarray:
     return np.repeat(levels[:, None], 3, axis=1)
 
 
-def encode_png(pixels: np.ndarray, *, fast: bool = False, color: Color = SRGB) -> bytes:
+def encode_png(pixels: np.ndarray, *, fast: bool = False, color: Color = SRGB, exif: Image.Exif | None = None) -> bytes:
     """PNG file content for uint8 [H,W,3], [H,W,4] (RGBA) or [H,W], uint16 [H,W], or native pixels of a color; exact."""
     level = 1 if fast else 6
     if color.bits > 8:  # Pillow writes 16 bits only in gray
@@ -531,9 +555,9 @@ def encode_png(pixels: np.ndarray, *, fast: bool = False, color: Color = SRGB) -
         buffer = io.BytesIO()
         Image.fromarray(np.ascontiguousarray(pixels)).save(buffer, "PNG", compress_level=level)
         content = buffer.getvalue()
-    if color.is_srgb:
-        return content
-    chunks = b"".join(map(_framed, _color_chunks(color)))
+    chunks = b"" if color.is_srgb else b"".join(map(_framed, _color_chunks(color)))
+    if exif:
+        chunks += _framed(b"eXIf" + exif.tobytes().removeprefix(b"Exif\0\0"))
     return content[:_PNG_HEADER_BYTES] + chunks + content[_PNG_HEADER_BYTES:]
 
 
@@ -743,54 +767,24 @@ def _unscaled(pixels: np.ndarray, top: int | None, decoded_top: int) -> np.ndarr
     return levels
 
 
-def _highest_level(path: Path, image: Image.Image) -> int | None:
+def _highest_level(path: Path, image: Any) -> int | None:
     """The highest gray level of the file if decoding scales levels; None if they stay unchanged.
 
     Raises:
-        InputError: by the header's bit depth and meaning of levels, decoded values would differ from stored ones.
+        InputError: decoded values would differ from stored ones.
     """
-    name = paths.display(path)
-    if image.format == "PNG":
-        depth, color_type = _bytes_at(path, 24, 2)
-        if color_type not in (0, 3) and depth != 8:
-            raise InputError(f"{name}: colors have {depth} bits per channel; a label map has 8")
-        return 2**depth - 1 if color_type == 0 and depth in (2, 4) else None
-    if image.format == "PPM":
-        return _highest_ppm_level(name, image)
-    if image.format == "GIF":
-        return None
+    name, hint, top = paths.display(path), "save labels as PNG", _stored_top(image)
+    if image.format == "TIFF" and image.tag_v2.get(_TIFF_PHOTOMETRIC) == _TIFF_MIN_IS_WHITE:
+        raise InputError(f"{name}: stores its levels inverted (min-is-white), so its ids would change", hint=hint)
+    if image.format == "PPM" and image.mode == "1":
+        raise InputError(f"{name}: a PBM bitmap stores 1 as black, so its ids would change", hint=hint)
     if image.format == "BMP":
-        bits = int.from_bytes(_bytes_at(path, 28, 2), "little")
+        with open(path, "rb") as file:  # Pillow takes a palette of grays for levels, whatever the bits of its indices
+            bits = int.from_bytes(file.read(30)[28:], "little")
         if bits == 16 or (bits > 1 and image.mode == "1") or (bits < 8 and image.mode == "L"):
-            raise InputError(
-                f"{name}: label ids cannot be read exactly from this BMP of {bits} bits per pixel", hint="save labels as PNG"
-            )
-        return None
-    tags = image.tag_v2  # type: ignore[attr-defined]
-    depths, photometric = tuple(tags.get(_TIFF_BITS, (1,))), tags.get(_TIFF_PHOTOMETRIC)
-    if photometric == _TIFF_MIN_IS_WHITE:
-        raise InputError(f"{name}: stores its levels inverted (min-is-white), so its ids would change", hint="save labels as PNG")
-    if photometric == _TIFF_MIN_IS_BLACK and depths in ((2,), (4,)):
-        return int(2 ** depths[0]) - 1
-    exact = {8, 16, 32} if image.mode in _SIXTEEN_BIT_MODES else {8}
-    if image.mode in ("L", "RGB", "RGBA", *_SIXTEEN_BIT_MODES) and not set(depths) <= exact:
-        raise InputError(f"{name}: {max(depths)} bits per channel cannot be read exactly; a label map has 8, or 16 in gray")
-    return None
-
-
-def _highest_ppm_level(name: str, image: Image.Image) -> int | None:
-    if image.mode == "1":
-        raise InputError(f"{name}: a PBM bitmap stores 1 as black, so its ids would change", hint="save labels as PNG")
-    codec, _, _, arguments = image.tile[0]  # type: ignore[attr-defined]
-    if codec == "raw":
-        return None
-    top = int(arguments[1])
-    if image.mode != "L" and image.mode not in _SIXTEEN_BIT_MODES:
-        raise InputError(f"{name}: colors have the range 0..{top}; a label map has 0..255")
-    return top
-
-
-def _bytes_at(path: Path, offset: int, count: int) -> bytes:
-    with open(path, "rb") as file:
-        file.seek(offset)
-        return file.read(count)
+            raise InputError(f"{name}: label ids cannot be read exactly from this BMP of {bits} bits per pixel", hint=hint)
+    if image.mode in ("RGB", "RGBA", "LA") and top != 255:
+        found = f"{top.bit_length()} bits per channel" if top > 255 else f"the range 0..{top}"
+        raise InputError(f"{name}: colors have {found}; a label map has 8 bits, or 16 in gray", hint=hint)
+    is_scaled = top < 255 if image.mode == "L" else image.format == "PPM" and image.mode == "I" and top < 65535
+    return top if is_scaled else None

@@ -5,19 +5,22 @@ from __future__ import annotations
 import logging
 import os
 from abc import ABC, abstractmethod
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager
+from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
+import cv2
 import numpy as np
 
 from vidgen.errors import InputError
-from vidgen.media import exr, images, paths, tracks, video
+from vidgen.media import film, images, paths, tracks, video
 from vidgen.media.color import SRGB, Color
 from vidgen.media.delays import GIF_TICK, MAX_FRAME_RATE, MILLISECOND, Delays
 from vidgen.media.journal import Journal, Packet
+from vidgen.media.presentation import PLAIN, Presentation
 from vidgen.media.sources import FrameSource
 from vidgen.media.video import FrameKind, Quality
 from vidgen.system import durable, file_types
@@ -28,17 +31,25 @@ OUTPUT_SUFFIXES = file_types.WRITTEN
 """Suffixes of single files; any other name is a folder or refused."""
 
 _FOLDER_PATTERN = "%05d.png"
-_IMAGE_SUFFIXES = (".png", exr.SUFFIX)
+STILL_SUFFIXES = (".png", *film.SUFFIXES)
+VIDEO_SUFFIXES = (".mp4", ".mov", ".mkv", ".webm")
 _BYTES_PER_PIXEL = {".gif": 0.7, images.ANIMATION_SUFFIX: 1.7, ".webp": 0.25}
 """Of detailed footage in the formats of animations, roughly."""
 ANIMATION_SUFFIXES = tuple(_BYTES_PER_PIXEL)
 _HUGE_MEGABYTES = 50
-WITHOUT_ALPHA = (".mp4", ".gif")
+WITH_PIXEL_ASPECT = (".mp4", ".mov", ".mkv", film.EXR, film.DPX)
+WITHOUT_ALPHA = (".mp4", ".gif", ".ppm")
 ALPHA_HINT = "write .mov (ProRes 4444), .webm, .mkv or a folder of PNG files"
 
 
 class FrameSink(ABC):
-    """Takes frames one at a time, all of one size and kind, in increasing order of time."""
+    """Takes frames one at a time, all of one size and kind, in increasing order of time.
+
+    Attributes:
+        stretch: the pixel aspect that it resamples away, since its files cannot state it.
+    """
+
+    stretch = Fraction(1)
 
     def __init__(self, name: str, kind: FrameKind, color: Color = SRGB) -> None:
         self.name, self.kind, self.color = name, kind, color
@@ -70,7 +81,10 @@ class FrameSink(ABC):
         if self._last_pts is not None and pts <= self._last_pts:
             raise ValueError(f"{self.name}: frame {self.num_frames} has pts {pts} after {self._last_pts}; timestamps must increase")
         self._layout, self._last_pts = layout, pts
-        self._write(pixels, pts, duration)
+        height, width = self._stored_size((pixels.shape[0], pixels.shape[1]))
+        self._write(
+            pixels if self.stretch == 1 else cv2.resize(pixels, (width, height), interpolation=cv2.INTER_CUBIC), pts, duration
+        )
         if self._journal is not None:
             self._journal(Packet(self._recorded(pixels), pts, pts, duration or 0))
         self.num_frames += 1
@@ -86,6 +100,10 @@ class FrameSink(ABC):
         """Begin with the frames of this (height, width) that a sink with the same settings has recorded."""
         for packet in packets:
             self.write(images.decode(packet.content, self.name), packet.pts, packet.duration or None)
+
+    def _stored_size(self, size: tuple[int, int]) -> tuple[int, int]:
+        """One side grows, so that no detail is lost."""
+        return round(size[0] / min(self.stretch, 1)), round(size[1] * max(self.stretch, 1))
 
     def _recorded(self, pixels: np.ndarray) -> bytes:
         """Encode the frame that was just written."""
@@ -114,54 +132,73 @@ class _VideoSink(FrameSink):
 
     def replay(self, packets: Iterable[Packet], size: tuple[int, int]) -> None:
         for packet in packets:
-            self._writer.replay(packet, size)
+            self._writer.replay(packet, self._stored_size(size))
             self.num_frames += 1
+
+
+@dataclass(frozen=True)
+class _Stills:
+    """Writes frames as image files, each with the metadata of the file that it was made from."""
+
+    suffix: str
+    color: Color
+    pixel_aspect: Fraction
+    files: Sequence[Path]
+    inheritance: film.Inheritance
+
+    def write(self, path: Path, pixels: np.ndarray, index: int, *, fast: bool) -> None:
+        original = self.files[index] if index < len(self.files) else None
+        is_anonymized = self.inheritance.is_anonymized
+        if self.suffix == ".png":
+            exif = None if original is None else images.kept_exif(original, is_anonymized=is_anonymized)
+            durable.operations.write(path, images.encode_png(pixels, fast=fast, color=self.color, exif=exif))
+            return
+        types = {self.suffix, original.suffix.lower()} if original else set()
+        film.write(
+            path,
+            self.suffix,
+            pixels,
+            self.color,
+            pixel_aspect=self.pixel_aspect,
+            original=original if len(types) == 1 or types == {*film.TIFF} else None,
+            inheritance=self.inheritance,
+            credits_=None if original is None else images.read_credits(original, is_anonymized=is_anonymized),
+        )
 
 
 class _ImageSink(FrameSink):
     """Image files in a folder, named by the given names and then by numbers. Its journal holds their content."""
 
-    def __init__(
-        self, name: str, kind: FrameKind, color: Color, folder: Path, pattern: str, names: Sequence[str], files: Sequence[Path]
-    ) -> None:
-        super().__init__(name, kind, color)
-        self._folder, self._pattern, self._names, self._files = folder, pattern, names, files
+    def __init__(self, name: str, kind: FrameKind, stills: _Stills, folder: Path, pattern: str, names: Sequence[str]) -> None:
+        super().__init__(name, kind, stills.color)
+        self._stills, self._folder, self._pattern, self._names = stills, folder, pattern, names
+
+    @property
+    def _file(self) -> Path:
+        index = self.num_frames
+        return self._folder / (self._names[index] if index < len(self._names) else paths.pattern_name(self._pattern, index))
 
     def _write(self, pixels: np.ndarray, pts: int, duration: int | None) -> None:
-        original = self._files[self.num_frames] if self.num_frames < len(self._files) else None
-        self._content = _image_content(pixels, Path(self._pattern).suffix, self.color, original, fast=True)
-        self._store(self._content)
+        self._stills.write(self._file, pixels, self.num_frames, fast=True)
 
     def replay(self, packets: Iterable[Packet], size: tuple[int, int]) -> None:
         for packet in packets:
-            self._store(packet.content)
+            durable.operations.write(self._file, packet.content)
             self.num_frames += 1
 
-    def _store(self, content: bytes) -> None:
-        index = self.num_frames
-        file = self._names[index] if index < len(self._names) else paths.pattern_name(self._pattern, index)
-        durable.operations.write(self._folder / file, content)
-
     def _recorded(self, pixels: np.ndarray) -> bytes:
-        return self._content
+        return self._file.read_bytes()
 
 
 class _SingleImageSink(FrameSink):
-    def __init__(self, name: str, kind: FrameKind, color: Color, path: Path, suffix: str, original: Path | None) -> None:
-        super().__init__(name, kind, color)
-        self._path, self._suffix, self._original = path, suffix, original
+    def __init__(self, name: str, kind: FrameKind, stills: _Stills, path: Path) -> None:
+        super().__init__(name, kind, stills.color)
+        self._stills, self._path = stills, path
 
     def _write(self, pixels: np.ndarray, pts: int, duration: int | None) -> None:
         if self.num_frames:
             raise InputError(f"{self.name}: can hold only one image", hint="choose a folder or a video")
-        durable.operations.write(self._path, _image_content(pixels, self._suffix, self.color, self._original))
-
-
-def _image_content(pixels: np.ndarray, suffix: str, color: Color, original: Path | None, *, fast: bool = False) -> bytes:
-    """Encode a frame as PNG, or as OpenEXR with the header of the file that it was made from."""
-    if suffix.lower() == exr.SUFFIX:
-        return exr.encode(pixels, color, original)
-    return images.encode_png(pixels, fast=fast, color=color)
+        self._stills.write(self._path, pixels, 0, fast=False)
 
 
 class _AnimationSink(FrameSink):
@@ -188,12 +225,12 @@ class _AnimationSink(FrameSink):
 
 
 @contextmanager
-def _animation(path: Path, name: str, frame_rate: Fraction, quality: Quality, pixel_aspect: Fraction) -> Iterator[Delays]:
+def _animation(path: Path, name: str, frame_rate: Fraction, quality: Quality) -> Iterator[Delays]:
     """Write a GIF frame by frame. The encoders of the other formats need all frames at once."""
     suffix = path.suffix.lower()
     if suffix == ".gif":
         with video.VideoWriter(
-            path, name=name, suffix=suffix, time_base=GIF_TICK, frame_rate=frame_rate, quality=quality, pixel_aspect=pixel_aspect
+            path, name=name, suffix=suffix, time_base=GIF_TICK, frame_rate=frame_rate, quality=quality
         ) as writer:
             yield Delays(name, GIF_TICK, writer.write)
         return
@@ -274,14 +311,19 @@ def check_alpha(out: str | Path) -> None:
     """Refuse an output that has no alpha channel.
 
     Raises:
-        InputError: it is an .mp4 or a .gif.
+        InputError: it is an .mp4, a .gif or a .ppm.
     """
     if (suffix := suffix_of(out)) in WITHOUT_ALPHA:
         raise InputError(f"{paths.display(out)}: {suffix} has no alpha channel", hint=ALPHA_HINT)
 
 
+def is_folder(out: str | Path) -> bool:
+    """Whether a name leaves the type of its frames open."""
+    return _target(out, single=False)[1] is not None and not paths.is_pattern(paths.expanded(out))
+
+
 def suffix_of(out: str | Path) -> str:
-    """The suffix of the files that are written."""
+    """The suffix of the files that are written; for a folder, the usual one."""
     target, pattern = _target(out, single=False)
     return Path(pattern or target).suffix.lower()
 
@@ -305,24 +347,32 @@ def open_sink(
     single: bool = False,
     claim: durable.Claim | None = None,
     num_frames: int | None = None,
+    frame_suffix: str = ".png",
+    presentation: Presentation = PLAIN,
+    inheritance: film.Inheritance | None = None,
+    tags: Mapping[str, str] | None = None,
+    resamples_stills: bool = False,
 ) -> Iterator[FrameSink]:
     """Write frames to `path`; the output appears, complete, when the `with` block ends, and not at all if it fails.
 
-    The suffix decides: .mp4 .mov .mkv .webm .gif .apng .webp, and .png or .exr for a single image. A name without suffix or ending
-    with `/` is a folder of PNG files. `dir/%05d.png` and `dir/%05d.exr` choose the file names; that folder may hold other files.
+    The suffix decides: .mp4 .mov .mkv .webm .gif .apng .webp, or one of `STILL_SUFFIXES` for a single image. A name without suffix
+    or ending with `/` is a folder. A pattern such as `dir/%05d.exr` chooses the file names; that folder may hold other files.
     Labels go to .mkv (FFV1) or PNG, exactly. Odd sizes are padded inside H.264, which our reader undoes.
 
     Args:
-        color: of the frames, which the format must be able to state; see `vidgen.media.results`.
+        color: of the frames, which the format must be able to state; see `vidgen.media.planning`.
         has_alpha: whether they have alpha, which `FrameSink.replay` cannot see.
         audio: sound to copy, with all its tracks.
         origin: the clip whose subtitles, chapters, timecode and tags to copy.
-        pixel_aspect: width of a pixel by its height, which videos carry.
+        pixel_aspect: width of a pixel by its height, which files state. WebM and animations are resampled instead.
         names: of the files in a folder, without suffix; see `FrameSource.frame_names`.
-        files: that the frames were made from. A pattern takes their numbers, and OpenEXR their headers.
+        files: that the frames were made from. A pattern takes their numbers, and stills their metadata.
         single: see `output_place`.
         claim: the caller's claim; without it, the output is claimed here.
         num_frames: how many are expected, to announce a huge animation.
+        frame_suffix: of the files in a folder.
+        presentation, inheritance, tags: see `vidgen.media.planning.Plan`.
+        resamples_stills: whether those that cannot state a pixel aspect are resampled too, although they then match no mask.
 
     Raises:
         InputError: no frame was written, or the suffix is unknown or does not keep labels exact.
@@ -334,41 +384,47 @@ def open_sink(
         if claim is None or not claim.covers(place):
             stack.enter_context(durable.claim([place], overwrite=overwrite))
         temporary = stack.enter_context(durable.replacing_output(place))
-        suffix = place.path.suffix.lower()
-        if not place.is_file:
-            durable.operations.make_folder(temporary)
-            pattern = _target(path, single=single)[1] or _FOLDER_PATTERN
-            if place.kind == "folder":
-                file_names = [f"{each}.png" for each in names or ()]
-            else:
-                file_names = [paths.pattern_name(pattern, number) for number in paths.frame_numbers(files) or ()]
-            sink: FrameSink = _ImageSink(name, kind, color, temporary, pattern, file_names, files)
-            yield sink
-        elif suffix in _IMAGE_SUFFIXES:
-            sink = _SingleImageSink(name, kind, color, temporary, suffix, files[0] if files else None)
-            yield sink
-        elif suffix in ANIMATION_SUFFIXES:
-            with _animation(temporary, name, frame_rate, quality, pixel_aspect) as delays:
+        pattern = Path(_FOLDER_PATTERN).stem + frame_suffix if place.kind == "folder" else _target(path, single=single)[1]
+        suffix = Path(pattern or place.path).suffix.lower()
+        is_resampled = kind == "pictures" and suffix not in WITH_PIXEL_ASPECT and (resamples_stills or suffix not in STILL_SUFFIXES)
+        stretch, pixel_aspect = (pixel_aspect, Fraction(1)) if is_resampled else (Fraction(1), pixel_aspect)
+        stills = _Stills(suffix, color, pixel_aspect, files, inheritance or film.Inheritance())
+        sink: FrameSink
+        with ExitStack() as writing:
+            if pattern is not None:
+                durable.operations.make_folder(temporary)
+                if place.kind == "folder":
+                    file_names = [f"{each}{suffix}" for each in names or ()]
+                else:
+                    file_names = [paths.pattern_name(pattern, number) for number in paths.frame_numbers(files) or ()]
+                sink = _ImageSink(name, kind, stills, temporary, pattern, file_names)
+            elif suffix in STILL_SUFFIXES:
+                sink = _SingleImageSink(name, kind, stills, temporary)
+            elif suffix in ANIMATION_SUFFIXES:
+                delays = writing.enter_context(_animation(temporary, name, frame_rate, quality))
                 sink = _AnimationSink(name, delays, time_base, frame_rate, num_frames)
-                yield sink
+            else:
+                writer = video.VideoWriter(
+                    temporary,
+                    name=name,
+                    suffix=suffix,
+                    time_base=time_base,
+                    frame_rate=frame_rate,
+                    kind=kind,
+                    quality=quality,
+                    color=color,
+                    has_alpha=has_alpha,
+                    origin=origin,
+                    audio=tracks.Origin(audio) if isinstance(audio, Path) else audio,
+                    pixel_aspect=pixel_aspect,
+                    presentation=presentation,
+                    tags=tags,
+                )
+                sink = _VideoSink(name, kind, writing.enter_context(writer))
+            sink.stretch = stretch
+            yield sink
+            if suffix in ANIMATION_SUFFIXES:
                 delays.finish()
-        else:
-            with video.VideoWriter(
-                temporary,
-                name=name,
-                suffix=suffix,
-                time_base=time_base,
-                frame_rate=frame_rate,
-                kind=kind,
-                quality=quality,
-                color=color,
-                has_alpha=has_alpha,
-                origin=origin,
-                audio=tracks.Origin(audio) if isinstance(audio, Path) else audio,
-                pixel_aspect=pixel_aspect,
-            ) as writer:
-                sink = _VideoSink(name, kind, writer)
-                yield sink
         if sink.num_frames == 0:
             raise InputError(f"{name}: there were no frames to write")
 
@@ -384,7 +440,7 @@ def _target(path: str | Path, *, single: bool) -> tuple[Path, str | None]:
         raise InputError("the output has no name")
     if name == "-":
         raise InputError("-: cannot write to standard output", hint="name a file")
-    if not single and paths.is_pattern(name) and Path(name).suffix.lower() in _IMAGE_SUFFIXES:
+    if not single and paths.is_pattern(name) and Path(name).suffix.lower() in STILL_SUFFIXES:
         return _named(Path(name).parent), Path(name).name
     if name.endswith(("/", os.sep)) or not Path(name).suffix:
         return _named(Path(name)), _FOLDER_PATTERN

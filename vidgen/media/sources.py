@@ -20,7 +20,7 @@ import cv2
 import numpy as np
 
 from vidgen.errors import DamagedVideoError, InputError, LossyLabelsError
-from vidgen.media import containers, images, integrity, label_arrays, numbering, paths, tracks, video
+from vidgen.media import containers, film, images, integrity, label_arrays, numbering, paths, tracks, video
 from vidgen.media.color import SRGB, Color
 from vidgen.media.conversion import log_once
 from vidgen.media.imaging.cuts import are_unrelated
@@ -72,6 +72,8 @@ class FrameSource(ABC):
         frame_names: names for results made from image files, without suffix; None if frames have no names.
         has_clock: whether the file states when its frames are shown; images only have the rate that they were given.
         damage: what is wrong with the file, once it was read with `allow_truncated`; None otherwise.
+        is_anonymized: whether the frames hide someone; see `vidgen.media.anonymity`.
+        window: of frames that are read with their overscan, where they lie in their files.
         num_before, num_after: of a part of a video, how many frames of the file come before and after it.
     """
 
@@ -88,6 +90,8 @@ class FrameSource(ABC):
     frame_names: tuple[str, ...] | None = None
     has_clock: bool = False
     damage: str | None = None
+    is_anonymized: bool = False
+    window: film.Window | None = None
     num_before: int = 0
     num_after: int = 0
 
@@ -124,12 +128,25 @@ class FrameSource(ABC):
         return math.floor(seconds * self.frame_rate)
 
     @property
+    def displayed_size(self) -> tuple[int, int]:
+        """(height, width) in square pixels."""
+        return self.size[0], round(self.size[1] * self.pixel_aspect)
+
+    @property
     def color(self) -> Color:
         """How the first frame is stored."""
         return SRGB
 
     def native(self) -> FrameSource:
         """The same frames as native pixels of `color`, with their depth and transparency; see `vidgen.media.color`."""
+        return self
+
+    def is_transparent(self) -> bool:
+        """Whether any frame has transparent parts. Many files have an alpha channel that hides nothing."""
+        return self.color.has_alpha and any(frame.pixels.shape[2] == 4 for frame in self.native())
+
+    def with_overscan(self) -> FrameSource:
+        """The same frames with what OpenEXR stores outside its display window."""
         return self
 
     @property
@@ -151,6 +168,14 @@ class FrameSource(ABC):
         Raises:
             InputError: a frame of a video cannot be decoded, or a file has changed since it was opened.
         """
+        self.check_version()
+
+    def check_version(self) -> None:
+        """Check that no file has changed since it was opened.
+
+        Raises:
+            InputError: one has.
+        """
         return
 
 
@@ -158,6 +183,15 @@ class _FileSource(FrameSource):
     """Frames that are decoded from files, and so have a color of their own."""
 
     _wanted: Color | None = None
+    _is_transparent: bool | None = None
+
+    def is_transparent(self) -> bool:
+        if self._is_transparent is None:
+            self._is_transparent = self._find_transparency()
+        return self._is_transparent
+
+    def _find_transparency(self) -> bool:
+        return super().is_transparent()
 
     def native(self) -> FrameSource:
         other = copy.copy(self)
@@ -176,6 +210,8 @@ class ImageSource(_FileSource):
         self.name, self.files, self.kind = name, list(files[first:last]), kind
         self._times, self._versions = times[first:last] - times[first], list(map(integrity.version_of, self.files))
         self.size = images.read_size(self.files[0])
+        if images.is_dpx_or_exr(self.files[0]):
+            self.pixel_aspect = film.read_header(self.files[0]).pixel_aspect
         self.time_base, self.frame_rate, self.num_frames = 1 / frame_rate, frame_rate, len(self.files)
         self.single = len(files) == 1 and name == paths.display(files[0])
         self.paths, self.frame_names = tuple(self.files), _result_names(self.files)
@@ -188,6 +224,18 @@ class ImageSource(_FileSource):
             others = filter(images.is_image, spread_over(self.files[1:], _NUM_SAMPLED_FOR_ALPHA))
             self._color = replace(first, has_alpha=first.has_alpha or any(map(images.has_alpha, others)))
         return self._color
+
+    def _find_transparency(self) -> bool:
+        return any(images.read_native(file, deep=False).alpha is not None for file in filter(images.has_alpha, self.files))
+
+    def with_overscan(self) -> FrameSource:
+        if self.files[0].suffix.lower() != film.EXR:
+            return self
+        other = copy.copy(self)
+        other.window = film.whole_window(self.files)
+        other.size = other.window.size
+        integrity.check_size(self.name, *other.size[::-1])
+        return other
 
     def __iter__(self) -> Iterator[Frame]:
         for index in range(len(self.files)):
@@ -210,7 +258,7 @@ class ImageSource(_FileSource):
     def has_variable_rate(self) -> bool:
         return _vary(np.diff(self._times))
 
-    def check(self) -> None:
+    def check_version(self) -> None:
         for file, version in zip(self.files, self._versions, strict=True):
             integrity.check_version(file, version)
 
@@ -220,6 +268,9 @@ class ImageSource(_FileSource):
         palette = None
         if self.kind == "labels":
             pixels, palette = images.read_label_image(path)
+        elif self.window is not None:
+            image = film.read(path, self.window)
+            pixels = image.shown() if self._wanted is None else image.converted(self._wanted)
         else:
             pixels = images.read_image(path) if self._wanted is None else images.read_native(path).converted(self._wanted)
         if pixels.shape[:2] != self.size:
@@ -393,6 +444,9 @@ class MappedSource(FrameSource):
     def check(self) -> None:
         self._whole.check()
 
+    def check_version(self) -> None:
+        self._whole.check_version()
+
     def _changed(self, frame: Frame) -> Frame:
         return replace(frame, pixels=self.change(frame.pixels))
 
@@ -444,11 +498,11 @@ class AnimationSource(_FileSource):
     def has_variable_rate(self) -> bool:
         return _vary(np.diff(self._times[self._first : self._last]))
 
-    def check(self) -> None:
+    def check_version(self) -> None:
         integrity.check_version(self.path, self._version)
 
     def _between(self, first: int, last: int) -> Iterator[Frame]:
-        self.check()
+        self.check_version()
         origin = int(self._times[self._first])
         for index, image in enumerate(itertools.islice(images.read_animation(self.path), last)):
             if index >= first:
@@ -494,6 +548,16 @@ class VideoSource(_FileSource):
     def color(self) -> Color:
         return self._color
 
+    def accept_copy(self) -> None:
+        """Go on reading a file that was replaced by an identical copy."""
+        self._version = integrity.version_of(self.path)
+
+    def with_matrix(self, matrix: int) -> VideoSource:
+        """The same frames, read with another color matrix if the file states none."""
+        other = copy.copy(self)
+        other._color = replace(self._color, matrix=matrix) if self._color.is_matrix_guessed else self._color
+        return other
+
     def has_variable_rate(self) -> bool:
         return _vary(np.diff(self._all_times()[slice(*self._range or (None,))]))
 
@@ -504,6 +568,9 @@ class VideoSource(_FileSource):
             return
         for index, (pixels, pts, duration) in enumerate(self._decoded()):
             yield Frame(pixels, pts - self._first_pts, f"{self.name} frame {index}", duration)
+
+    def check_version(self) -> None:
+        integrity.check_version(self.path, self._version)
 
     def check(self) -> None:
         self._check_packets()
@@ -573,11 +640,18 @@ class VideoSource(_FileSource):
     def _decoded(self, **start: Any) -> Iterator[tuple[np.ndarray, int, int | None]]:
         accepts_damage = self.damage is not None and self.kind != "labels"
         try:
-            yield from video.decode(self.path, kind=self.kind, color=self._wanted, accepts_damage=accepts_damage, **start)
+            yield from video.decode(
+                self.path,
+                kind=self.kind,
+                color=self._wanted,
+                accepts_damage=accepts_damage,
+                untagged_matrix=self._color.matrix,
+                **start,
+            )
         except InputError:
-            integrity.check_version(self.path, self._version)  # a file that is being written looks damaged
+            self.check_version()  # a file that is being written looks damaged
             raise
-        integrity.check_version(self.path, self._version)
+        self.check_version()
 
     def count(self) -> int:
         return len(self._all_times()) if self._range is None else self._range[1] - self._range[0]
@@ -596,7 +670,7 @@ class VideoSource(_FileSource):
             self._check_packets()
 
     def _check_packets(self) -> None:
-        integrity.check_version(self.path, self._version)
+        self.check_version()
         if "packets" in self._checked or self.damage is not None:
             return
         if reason := containers.missing_frames(self.path, are_labels=self.kind == "labels"):

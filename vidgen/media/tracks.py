@@ -1,4 +1,4 @@
-"""What a result takes over from its source besides the frames: sound, subtitles, chapters, timecode and tags."""
+"""What a result takes over from its source besides the frames: sound, subtitles, further tracks, chapters, timecode and tags."""
 
 from __future__ import annotations
 
@@ -10,16 +10,19 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from fractions import Fraction
+from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
 import av
+from av.stream import Disposition
 
 from vidgen.errors import is_memory_short
-from vidgen.media import paths
-from vidgen.media.containers import mean_frame_rate, open_container, reason_of, stated_end, video_stream
+from vidgen.media import integrity, paths
+from vidgen.media.containers import mean_frame_rate, open_container, packets_of, reason_of, stated_end, video_stream
 from vidgen.media.conversion import CROP_KEY, Conversion, tags_of
 from vidgen.media.positions import states_position
+from vidgen.media.presentation import PLAIN, Presentation
 
 log = logging.getLogger(__name__)
 
@@ -28,14 +31,10 @@ _TEXT_CODECS = {"mp4": "mov_text", "mov": "mov_text", "matroska": "ass", "webm":
 _TAGS_OF_THE_FILE = {"major_brand", "minor_version", "compatible_brands", "encoder", "duration", "timecode", CROP_KEY.lower()}
 _DESCRIPTIVE_TAGS = {"title", "artist", "author", "album", "copyright", "comment", "description", "date", "language", "reel_name"}
 """All that an anonymized result keeps. A camera's own tags can hold a position in any encoding."""
-_SIDE_DATA = {
-    "MASTERING_DISPLAY_METADATA": "HDR mastering metadata",
-    "DYNAMIC_HDR_PLUS": "HDR10+",
-    "DOVI_RPU_BUFFER": "Dolby Vision",
-    "SPHERICAL": "360-degree metadata",
-    "STEREO3D": "3D metadata",
-    "A53_CC": "closed captions",
-}
+_UNWRITABLE = {"SPHERICAL": "360-degree metadata", "A53_CC": "closed captions"}
+_OF_THE_OLD_PIXELS = {"DYNAMIC_HDR_PLUS": "HDR10+", "DOVI_RPU_BUFFER": "Dolby Vision"}
+"""Statistics of each frame. Without them, players show the HDR10 or HLG picture that they refine."""
+_COVERS = Disposition.attached_pic | Disposition.timed_thumbnails
 _TIMECODE = re.compile(r"(\d\d):(\d\d):(\d\d)([:;.])(\d{1,3})")
 
 
@@ -60,35 +59,146 @@ class Origin:
         return {key: tags[key] for key in allowed if not states_position(tags[key] if self.is_anonymized else "", key)}
 
 
-def open_tracks(origin: Origin, kind: str, container: Any, closing: ExitStack) -> list[TrackCopy]:
-    """A copier for each track of a kind, "audio" or "subtitles", that the new container supports; the others are named."""
-    name, muxer, copies = paths.display(origin.path), container.format.name, []
-    ways = (TrackCopy, _AudioConversion) if kind == "audio" else (_SubtitleCopy, _SubtitleConversion)
+@dataclass(frozen=True)
+class Contents:
+    """What a video file holds besides its frames, in words.
+
+    Attributes:
+        tracks: what another video can take over.
+        unwritable: what none can, since PyAV cannot write it.
+        never_kept: what may tell where it was filmed, or describes the frames as they were.
+    """
+
+    presentation: Presentation
+    timecode: str | None
+    tracks: list[str]
+    unwritable: list[str]
+    never_kept: list[str]
+
+
+def read_contents(origin: Origin) -> Contents:
+    """Look at the header and the first frame of a file."""
+    return _read_contents(origin, integrity.version_of(origin.path))
+
+
+@lru_cache(maxsize=8)
+def _read_contents(origin: Origin, _: object) -> Contents:
+    name = paths.display(origin.path)
     with open_container(origin.path) as source:
-        num_tracks = len(getattr(source.streams, kind))
+        streams, tags, images = source.streams, tags_of(source), video_stream(name, source)
+        presentation, timecode, side_data = PLAIN, _tag(source, "timecode"), []
+        with suppress(av.FFmpegError, StopIteration):  # reading tells of damage
+            frame, conversion = next(source.decode(images)), Conversion(name, images)
+            presentation = Presentation.of(frame, conversion)
+            timecode = timecode or conversion.timecode(frame)
+            side_data = [kind for kind in (*_UNWRITABLE, *_OF_THE_OLD_PIXELS) if conversion.side_data(frame, kind)]
+        found = {"sound": streams.audio, "subtitles": streams.subtitles, "further video tracks": _streams(source, "video")}
+        found |= {"chapters": source.chapters(), "timecode": timecode, "creation time": "creation_time" in tags}
+        found |= {"attachments": streams.attachments}
+        never_kept = {
+            "location": any(states_position("", key) for key in tags),
+            # QuickTime keeps timecode and chapters in data tracks; cameras keep their telemetry there.
+            "data tracks": sum("timecode" not in stream.metadata for stream in streams.data) > bool(source.chapters()),
+            "cover picture": len(streams.video) > 1 + len(_streams(source, "video")),
+            "attachments": origin.is_anonymized and streams.attachments,
+            **{text: kind in side_data for kind, text in _OF_THE_OLD_PIXELS.items()},
+        }
+        unwritable = [text for kind, text in _UNWRITABLE.items() if kind in side_data]
+        return Contents(presentation, timecode, _present(found), unwritable, _present(never_kept))
+
+
+def _present(found: Mapping[str, object]) -> list[str]:
+    return [name for name, is_there in found.items() if is_there]
+
+
+def _streams(source: Any, kind: str) -> list[Any]:
+    """The tracks of a kind: "audio", "subtitles", or "video" for those besides the frames, without covers and thumbnails."""
+    if kind != "video":
+        return list(getattr(source.streams, kind))
+    images = video_stream(source.name, source)
+    return [stream for stream in source.streams.video if stream is not images and not stream.disposition & _COVERS]
+
+
+def losses(origin: Origin, muxer: str) -> tuple[list[str], list[str]]:
+    """Name the tracks that a format would lose, and what it is known to lack."""
+    return _losses(origin, muxer, integrity.version_of(origin.path))
+
+
+@lru_cache(maxsize=8)
+def _losses(origin: Origin, muxer: str, _: object) -> tuple[list[str], list[str]]:
+    lost, usual = [], []
+    with open_container(origin.path) as source:
+        for kind, what in (("audio", "sound"), ("subtitles", "subtitles"), ("video", "further video track")):
+            for index, stream in enumerate(_streams(source, kind)):
+                codec = stream.codec_context.name if stream.codec_context is not None else "unknown"
+                if kind == "subtitles" and _is_withheld(origin, index):
+                    continue
+                if (way := _way(origin, kind, muxer, stream)) is None:
+                    lost.append(what if kind == "video" else f"{codec} {what}")
+                elif way is _AudioConversion and _has_damaged_sound(origin, index):
+                    lost.append("damaged parts of the sound")
+                elif way is _AudioConversion and codec.startswith("pcm_"):
+                    usual.append("uncompressed sound")
+        if source.streams.attachments and muxer != "matroska" and not origin.is_anonymized:
+            usual.append("attachments")
+    return lost, usual
+
+
+def _is_withheld(origin: Origin, subtitle_index: int) -> bool:
+    return origin.is_anonymized and _may_state_position(origin.path, subtitle_index)
+
+
+def _way(origin: Origin, kind: str, muxer: str, stream: Any) -> type[TrackCopy] | None:
+    """How a track gets into a format: as it is or converted. None if it cannot."""
+    ways: tuple[type[TrackCopy], ...] = (_SubtitleCopy, _SubtitleConversion)
+    if kind == "video":  # it would show what was blurred, and cannot be cut between keyframes
+        ways = () if origin.is_anonymized or origin.start or origin.end else (_VideoCopy,)
+    elif kind == "audio":  # an .mp4 may hold uncompressed sound, which browsers do not play
+        is_raw = muxer == "mp4" and stream.codec_context is not None and stream.codec_context.name.startswith("pcm_")
+        ways = (_AudioConversion,) if is_raw else (TrackCopy, _AudioConversion)
+    return next((way for way in ways if _takes(muxer, way.add_stream, stream)), None)
+
+
+def _has_damaged_sound(origin: Origin, index: int) -> bool:
+    """Whether a packet between two good ones cannot be decoded. Recordings often begin and end within one."""
+    has_begun = has_failed = False
+    with open_container(origin.path) as source:
+        for packet in packets_of(source, source.streams.audio[index]):
+            seconds = (packet.pts or 0) * (packet.time_base or 0)
+            if not packet.size or seconds < (origin.start or 0) or seconds > (origin.end or seconds):
+                continue
+            try:
+                packet.decode()
+            except (av.FFmpegError, ValueError):
+                has_failed = has_begun
+                continue
+            if has_failed:
+                return True
+            has_begun = True
+    return False
+
+
+def open_tracks(origin: Origin, kind: str, container: Any, closing: ExitStack) -> list[TrackCopy]:
+    """A copier for each track of a kind that the new container supports; `losses` names the others."""
+    name, muxer, copies = paths.display(origin.path), container.format.name, []
+    with open_container(origin.path) as source:
+        num_tracks = len(_streams(source, kind))
     for index in range(num_tracks):
-        if kind == "subtitles" and origin.is_anonymized and _may_state_position(origin.path, index):
+        if kind == "subtitles" and _is_withheld(origin, index):
             log.info("%s: subtitle track %d may tell where it was filmed, and is left out", name, index + 1)
             continue
-        stream = getattr(closing.enter_context(open_container(origin.path)).streams, kind)[index]
-        codec = stream.codec_context.name if stream.codec_context is not None else "unknown"
-        what = f"{codec} {'sound' if kind == 'audio' else 'subtitle track'}"
-        # An .mp4 may hold uncompressed sound, which browsers do not play.
-        usable = ways[1:] if muxer == "mp4" and codec.startswith("pcm_") else ways
-        way = next((way for way in usable if _takes(muxer, way.add_stream, stream)), None)
-        suffix = ".mkv" if muxer == "matroska" else f".{muxer}"
-        if way is None:
-            advice = "; .mkv keeps it" if _takes("matroska", TrackCopy.add_stream, stream) else ""
-            log.warning("%s: %s is not supported in %s and is left out%s", name, what, suffix, advice)
+        stream = _streams(closing.enter_context(open_container(origin.path)), kind)[index]
+        if (way := _way(origin, kind, muxer, stream)) is None:
             continue
-        if way is ways[1]:
-            log.info("%s: %s is not supported in %s and is converted", name, what, suffix)
+        if way in (_AudioConversion, _SubtitleConversion):
+            what = f"{stream.codec_context.name} {'sound' if kind == 'audio' else 'subtitle track'}"
+            log.info("%s: %s is not supported in %s and is converted", name, what, ".mkv" if muxer == "matroska" else f".{muxer}")
         copies.append(way(origin, stream, container))
     return copies
 
 
 def copy_metadata(origin: Origin, container: Any) -> None:
-    """Give a new container the tags, the timecode and the chapters of the part of a file."""
+    """Give a new container the tags, the timecode, the chapters and the attachments of the part of a file."""
     with open_container(origin.path) as source:
         container.metadata.update(
             origin.passed_on({key: text for key, text in tags_of(source).items() if key not in _TAGS_OF_THE_FILE})
@@ -98,7 +208,7 @@ def copy_metadata(origin: Origin, container: Any) -> None:
         if (reel := _tag(source, "reel_name")) and origin.passed_on({"reel_name": reel}):
             container.metadata["reel_name"] = container.streams.video[0].metadata["reel_name"] = reel
         start = origin.start or Fraction(0)
-        if timecode := _tag(source, "timecode"):
+        if timecode := read_contents(origin).timecode:
             images = video_stream(paths.display(origin.path), source)
             rate, first = mean_frame_rate(images), (images.start_time or 0) * Fraction(images.time_base)
             container.metadata["timecode"] = later_timecode(timecode, max(0, round((start - first) * rate)), rate)
@@ -108,29 +218,8 @@ def copy_metadata(origin: Origin, container: Any) -> None:
                 tags = origin.passed_on(chapter["metadata"])
                 chapters.append({**chapter, "id": len(chapters) + 1, "start": span[0], "end": span[1], "metadata": tags})
         container.set_chapters(chapters)
-
-
-def left_out(origin: Origin, *, has_tracks: bool) -> list[str]:
-    """What a file holds that its result does not; `has_tracks` is False for images and animations."""
-    with open_container(origin.path) as source:
-        streams, tags = source.streams, tags_of(source)
-        images = video_stream(paths.display(origin.path), source)
-        # QuickTime keeps timecode and chapters in data tracks.
-        num_data = sum("timecode" not in stream.metadata for stream in streams.data) - bool(source.chapters())
-        found: dict[str, object] = {
-            "further video tracks": len(streams.video) > 1,
-            "data tracks": num_data > 0,
-            "attachments": streams.attachments,
-            "location": any(states_position("", key) for key in tags),
-        }
-        with suppress(av.FFmpegError, StopIteration):  # reading tells of damage
-            frame, conversion = next(source.decode(images)), Conversion(paths.display(origin.path), images)
-            found |= {name: conversion.side_data(frame, kind) for kind, name in _SIDE_DATA.items()}
-            found["field order"] = frame.interlaced_frame
-        if not has_tracks:
-            found |= {"sound": streams.audio, "subtitles": streams.subtitles, "chapters": source.chapters()}
-            found |= {"timecode": _tag(source, "timecode"), "creation time": "creation_time" in tags}
-        return [name for name, is_there in found.items() if is_there]
+        for stream in source.streams.attachments if container.format.name == "matroska" and not origin.is_anonymized else ():
+            container.add_attachment(stream.name or "attachment", stream.mimetype or "application/octet-stream", stream.data)
 
 
 def later_timecode(timecode: str, num_frames: int, rate: Fraction) -> str:
@@ -208,8 +297,7 @@ class TrackCopy:
         except (av.FFmpegError, OSError, ValueError) as error:
             if is_memory_short():
                 raise
-            what = "sound" if stream.type == "audio" else "subtitle track"
-            log.warning("%s: its %s is damaged and ends early (%s)", self.name, what, reason_of(error))
+            log.warning("%s: its %s track is damaged and ends early (%s)", self.name, stream.type, reason_of(error))
 
     def _packets(self, stream: Any) -> Iterator[Any]:
         """The packets from the start of the images, in order of time, as containers require."""
@@ -247,6 +335,31 @@ class TrackCopy:
         same_length = stated is not None and abs(stated - (self.origin.start or 0) - end) <= 2 / mean_frame_rate(images)
         if self.copy_until(None if same_length else end):
             log.info("%s: the sound is longer than the images and is cut", self.name)
+
+
+class _VideoCopy(TrackCopy):
+    """Copies a further video track, such as another angle. Players go on to choose the first."""
+
+    def __init__(self, origin: Origin, stream: Any, container: Any) -> None:
+        super().__init__(origin, stream, container)
+        self.copy.disposition = stream.disposition & ~Disposition.default
+        container.streams.video[0].disposition = Disposition.default
+
+    @staticmethod
+    def add_stream(container: Any, stream: Any) -> Any:
+        return container.add_stream_from_template(stream, opaque=True)
+
+    def _packets(self, stream: Any) -> Iterator[Any]:
+        """Matroska states no decoding times for the first packets, so they are put before the first that has one."""
+        untimed = []
+        for packet in self.source.demux(stream):
+            if packet.size and packet.dts is None:
+                untimed.append(packet)
+            elif packet.size:
+                for before, early in enumerate(untimed, -len(untimed)):
+                    early.dts = packet.dts + before * (packet.duration or 1)
+                yield from (*untimed, packet)
+                untimed = []
 
 
 class _AudioConversion(TrackCopy):

@@ -30,6 +30,8 @@ _NOISE_CHANGES = 3.0
 """An excess below so many times the network's change is taken for noise."""
 _NOTABLE_EXCESS, _NOTABLE_SHARE = 8.0, 1e-3
 """A loss counts from so many levels, in this share of the pixels."""
+_LIT_LEVELS = (128.0, 208.0)
+"""Between these, a highlight of the source returns to a pixel that was drawn anew."""
 _BLOCK_PIXELS, _SHADOW = 4, 64.0
 """It is looked for in the means of such blocks, if they are brighter than this level. Noise below black is no loss."""
 
@@ -56,7 +58,7 @@ class WorkingSpace:
         return WorkingSpace(
             is_log_input=any(color.is_float for color in inputs),
             is_log_result=any(color.is_float for color in targets),
-            result_color=replace(target, has_alpha=False) if converts and target.profile is None else None,
+            result_color=replace(target, has_alpha=False, is_matrix_guessed=False) if converts and target.profile is None else None,
         )
 
     @property
@@ -76,7 +78,7 @@ class WorkingSpace:
 
     def to_dict(self) -> dict[str, Any]:
         """Return it as JSON values."""
-        return asdict(self)
+        return asdict(self, dict_factory=lambda items: {name: value for name, value in items if name != "is_matrix_guessed"})
 
     @staticmethod
     def from_dict(values: Mapping[str, Any]) -> WorkingSpace:
@@ -120,7 +122,7 @@ class OpaqueSource(MappedSource):
 
     def __init__(self, clip: FrameSource) -> None:
         super().__init__(clip.native())
-        self._color = clip.color
+        self._clip, self._color = clip, clip.color
 
     @property
     def color(self) -> Color:
@@ -128,6 +130,9 @@ class OpaqueSource(MappedSource):
 
     def native(self) -> FrameSource:
         return self._whole
+
+    def is_transparent(self) -> bool:
+        return self._clip.is_transparent()
 
     def change(self, pixels: np.ndarray) -> np.ndarray:
         return np.ascontiguousarray(to_uint8(self._color.to_srgb(pixels[..., :3])))
@@ -153,6 +158,17 @@ def with_excess(result: np.ndarray, original: NativeImage, highest: float) -> np
     change = cv2.GaussianBlur(_largest(cv2.absdiff(native, seen)), (0, 0), _CHANGE_PIXELS)
     share = (1 - _NOISE_CHANGES * change / _largest(np.abs(excess)).clip(1e-6)).clip(0)
     return native + share[..., None] * excess
+
+
+def with_highlights(result: np.ndarray, original: np.ndarray) -> np.ndarray:
+    """Give a picture in sRGB the light above white that its source had, where it is still bright; float32 [H,W,3].
+
+    So a lamp that was painted anew shines as before in its new color, and one that was painted out stays dark.
+    """
+    gain = resized(original[..., :3].astype(np.float32), (result.shape[0], result.shape[1])).clip(WHITE) / WHITE
+    drawn = result.astype(np.float32)
+    share = np.interp(_largest(drawn), _LIT_LEVELS, (0, 1)).astype(np.float32)[..., None]
+    return np.where(drawn > WHITE, drawn, drawn * (1 + share * (gain - 1)))
 
 
 def loses_excess(original: NativeImage, result: np.ndarray, highest: float = WHITE) -> bool:

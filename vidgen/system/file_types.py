@@ -51,7 +51,7 @@ _KINDS = {
 }
 VIDEOS = {suffix: kind for suffix, kind in _KINDS.items() if kind.name == "a video"}
 IMAGES = {suffix: kind for suffix, kind in _KINDS.items() if kind.name == "an image"}
-WRITTEN = (*(suffix for suffix, kind in _KINDS.items() if kind.writer), ".exr")
+WRITTEN = (*(suffix for suffix, kind in _KINDS.items() if kind.writer), ".exr", ".dpx", ".tif", ".tiff", ".ppm")
 """Suffixes of single output files for frames."""
 _MAX_ENTRIES = 10_000
 

@@ -277,7 +277,7 @@ Keep = Annotated[
     tuple[str, ...],
     pydantic.BeforeValidator(lambda given: parse_keep(given) if isinstance(given, str | list | tuple) else given),
     Option("depth|color|alpha"),
-    _meaning("Keep this of the footage too, although it may change the codec; or several, such as depth,alpha."),
+    _meaning("Keep only this of the footage, or several, such as depth,color.  [default: all]"),
 ]
 ImageRate = Annotated[
     Annotated[float, pydantic.Field(ge=0.1, le=1000)] | None, _meaning("Frame rate of folders of frames.  [default: 25]")
@@ -303,7 +303,7 @@ PageMegabytes = Annotated[float, pydantic.Field(gt=0), _meaning("Approximate max
 Open = Annotated[bool, Option(several="all", decides=False), _meaning("Open the result when finished.")]
 FolderRate = Annotated[Annotated[float, pydantic.Field(ge=0.1, le=1000)] | None, _meaning("Frame rate of folders of images.")]
 AllowTrim = Annotated[bool, _meaning("If lengths differ, use the common part.")]
-AllowTruncated = Annotated[bool, _meaning("Accept a truncated video: use the available frames.")]
+AllowTruncated = Annotated[bool, _meaning("Accept a truncated or damaged video: use the frames that can be read.")]
 
 
 class Compute(Task):
@@ -431,6 +431,10 @@ class ClipTask(Batch):
     def suffix(self, *, picture: bool) -> str:
         """The suffix of results for several clips or images."""
         return ".png" if picture else ".mp4"
+
+    def fitting_suffix(self, clip: str) -> str | None:
+        """The suffix for one of several clips that holds more than the usual format can, or / for a folder; otherwise None."""
+        return None
 
     def several(self, name: str) -> str:
         """The meaning of an option for several clips; see `Option.several`."""

@@ -1,4 +1,4 @@
-"""What goes in comes out: each command that makes a clip of a clip, on each format. Whatever is lost is named in a warning."""
+"""What goes in comes out: each command that makes a clip of a clip, on each format. One line names what a format lacks."""
 
 from collections.abc import Callable
 from pathlib import Path
@@ -44,20 +44,23 @@ def video(*arguments, frames=None, **tags):
 WIDE, HDR = {"color_primaries": P3, "color_trc": 1}, {"color_primaries": BT2020, "color_trc": HLG}
 CUTOUT = with_alpha(shot())
 PRORES_4444 = video("prores_ks", "yuva444p10le", frames=CUTOUT)
-TEN_OF_TWELVE = "has 10 bits per channel, the source 12"
+TEN_OF_TWELVE = "depth of 12 bits"
 """FFmpeg decodes ProRes 4444 with 12 bits, but encodes it with 10."""
 FORMATS = {
     "H.264": Format(video("libx264", "yuv420p"), "out.mp4", "h264", 8),
     "H.264 in P3": Format(video("libx264", "yuv420p", **WIDE), "out.mp4", "h264", 8, (P3, 1)),
     "ProRes 422": Format(video(), "out.mov", "prores", 10),
-    "HLG": Format(video(**HDR), "out.mp4", "hevc", 10, (BT2020, HLG)),
+    "HLG": Format(video(**HDR), "out.mp4", "hevc", 10, (BT2020, HLG), ("chroma of 4:2:2",)),
     "ProRes 4444": Format(PRORES_4444, "out.mov", "prores", 12, (1, 1), (TEN_OF_TWELVE,), True),
-    "ProRes to WebM": Format(video(), "out.webm", "vp9", 8, warnings=("has 8 bits per channel, the source 10",)),
+    "ProRes to WebM": Format(video(), "out.webm", "vp9", 8, warnings=("depth of 10 bits",)),
     "ProRes to frames": Format(video(), "out/%04d.png", "png", 16, warnings=("sound, timecode",)),
     "PNG with alpha": Format(lambda: write_pngs("in", CUTOUT, np.uint8), "out/%04d.png", "png", 8, is_transparent=True),
     "PNG of 16 bits": Format(lambda: write_pngs("in", shot()), "out/%04d.png", "png", 16),
-    "DPX": Format(lambda: footage.write_dpx("in", shot()), "out/%04d.png", "png", 16, warnings=("DPX headers",)),
-    "EXR to PNG": Format(lambda: write_exr("in", lit(shot())), "out/%04d.png", "png", 16, warnings=("write OpenEXR frames",)),
+    "DPX": Format(lambda: footage.write_dpx("in", shot()), "out/%04d.png", "png", 16),
+    "DPX to DPX": Format(lambda: footage.write_dpx("in", shot()), "out/%04d.dpx", "dpx", 10),
+    "TIFF": Format(lambda: write_pngs("in", CUTOUT), "out/%04d.tif", "tiff", 16, is_transparent=True),
+    "PPM": Format(lambda: write_pngs("in", shot()), "out/%04d.ppm", "ppm", 16),
+    "EXR to PNG": Format(lambda: write_exr("in", lit(shot())), "out/%04d.png", "png", 16, warnings=("highlights above white",)),
     "EXR": Format(lambda: write_exr("in", lit(CUTOUT)), "out/%04d.exr", "exr", 16, is_transparent=True),
 }
 COMMANDS = {
@@ -67,8 +70,6 @@ COMMANDS = {
     "deflicker": "deflicker {clip}",
     "edit": "edit {clip} masks --blur 1",
 }
-ON_WHITE = "transparent parts are shown on white; to keep them, add --keep alpha"
-ROUNDED = "new and changed pixels have only the precision of 8 bits"
 
 
 @pytest.fixture(scope="module")
@@ -96,14 +97,14 @@ def run(identity, capsys, monkeypatch):
     def command(line, out, *options, code=0):
         clip = "in.mov" if Path("in.mov").exists() else "in"
         if "key.png" in line:
-            write_png(Path("key.png"), shown(clip, on_white="alpha" not in options))
+            write_png(Path("key.png"), shown(clip, on_white="depth,color" in options))
         if "masks" in line:
             masks = np.zeros((footage.NUM_FRAMES, 64, 96), np.uint8)
             masks[:, 44:52, 36:44] = 1
             write_frames(Path("masks"), masks)
         capsys.readouterr()
         log_once.cache_clear()
-        assert cli.main([*line.format(model=identity, clip=clip).split(), "-o", out, *options]) == code
+        assert cli.main([*line.format(model=identity, clip=clip).split(), *(["-o", out] if out else []), *options]) == code
         messages = capsys.readouterr().err.splitlines()
         return [text for text in messages if text.startswith(("warning", "error")) and "numbered differently" not in text]
 
@@ -133,7 +134,6 @@ def assert_tracks_are_kept(out):
 
 
 def assert_warnings(found, expected):
-    found = [warning for warning in found if ROUNDED in expected or ROUNDED not in warning]  # it has a test of its own
     assert len(found) == len(expected), found
     assert all(any(words in warning for warning in found) for words in expected), found
 
@@ -143,8 +143,7 @@ def assert_warnings(found, expected):
 def test_a_result_has_what_its_source_has(run, command, name):
     case = FORMATS[name]
     source = case.write()
-    needs_option = case.is_transparent and command != "deflicker" and case.codec != "exr"
-    assert_warnings(run(COMMANDS[command], case.out, *["--keep", "alpha"] * needs_option), case.warnings)
+    assert_warnings(run(COMMANDS[command], case.out), case.warnings)
 
     color = open_source(case.out).color
     assert (codec_of(case.out), color.bits, (color.primaries, color.transfer)) == (case.codec, case.bits, case.tags)
@@ -156,16 +155,31 @@ def test_a_result_has_what_its_source_has(run, command, name):
     if "%" not in case.out:
         assert_tracks_are_kept(case.out)
     elif source == "in":
-        assert [file.stem for file in sorted(Path("out").glob(f"*.{case.codec}"))] == ["1001", "1002", "1003"]
+        assert [file.stem for file in sorted(Path("out").glob("[0-9]*"))] == ["1001", "1002", "1003"]
     if case.codec == "exr":
         assert read_exr("out")[:, :40] == pytest.approx(read_exr("in")[:, :40], rel=0.1, abs=0.02)
 
 
+@pytest.mark.parametrize(
+    ("name", "default"),
+    [("H.264", ".mp4"), ("HLG", ".mov"), ("ProRes 4444", ".mkv"), ("PNG with alpha", ".png"), ("DPX", ".dpx"), ("EXR", ".exr")],
+)
+@pytest.mark.parametrize("command", ["translate", "keyframes", "deflicker", "edit"])
+def test_the_default_output_loses_nothing(run, command, name, default):
+    source = open_source(FORMATS[name].write())
+    assert_warnings(run(COMMANDS[command], None), [])
+    (out,) = (path for path in Path().glob("in-*") if path.suffix not in (".json", ".safetensors"))
+    result = open_source(out)
+    assert result.paths[0].suffix == (".mov" if (command, name) == ("edit", "H.264") else default)
+    assert (result.color.bits, result.color.transfer) == (source.color.bits, source.color.transfer)
+    assert result.is_transparent() == source.is_transparent()
+
+
 @pytest.mark.parametrize("name", ["ProRes 4444", "PNG with alpha"])
 @pytest.mark.parametrize("command", ["translate", "keyframes", "edit"])
-def test_without_the_option_alpha_becomes_white_and_the_option_is_named(run, command, name):
+def test_keep_without_alpha_shows_transparent_parts_on_white(run, command, name):
     FORMATS[name].write()
-    assert_warnings(run(COMMANDS[command], FORMATS[name].out), [ON_WHITE, *FORMATS[name].warnings])
+    assert_warnings(run(COMMANDS[command], FORMATS[name].out, "--keep", "depth,color"), ["transparency"])
     result = native(FORMATS[name].out)
     assert result.shape[3] == 3
     assert result[:, :, 90:].min() > 250
@@ -179,47 +193,69 @@ def test_a_container_without_alpha_refuses_to_keep_it(run, command):
 
 
 @pytest.mark.parametrize("first", [shot()[0], np.insert(shot()[0], 3, 1, axis=2)], ids=["RGB", "opaque RGBA"])
-def test_alpha_that_begins_in_a_later_frame_is_kept_or_named(run, first):
+def test_alpha_that_begins_in_a_later_frame_is_kept(run, first):
     write_pngs("in", [first, *CUTOUT[1:]], np.uint8)
-    assert_warnings(run(COMMANDS["translate"], "white/"), [ON_WHITE])
-    assert_warnings(run(COMMANDS["translate"], "out/", "--keep", "alpha"), [])
+    assert_warnings(run(COMMANDS["translate"], "out/"), [])
     assert np.array_equal(native("out[1:]"), native("in[1:]"))
 
 
-def test_a_model_that_draws_anew_writes_8_bit_srgb_unless_it_is_told_to_keep_more(run):
+def test_a_model_that_draws_anew_keeps_everything_unless_it_is_told_to_keep_less(run):
     write_video(Path("in.mov"), CUTOUT, "prores_ks", "yuva444p10le", **HDR)
     run("keyframes {clip} key.png --at 0f --method strokes --steps 1", "painted.mov")
     line = "translate painted.look.safetensors {clip} --backend torch --smoothing 0"
 
-    assert_warnings(run(line, "plain.mov"), ["add --keep depth,color", ON_WHITE])
-    assert codec_of("plain.mov") == "h264"
-    assert open_source("plain.mov").color.is_plain
+    assert_warnings(run(line, "plain.mov", "--keep", "alpha"), ["colors outside sRGB, depth of 12 bits"])
+    assert open_source("plain.mov").color.is_srgb
     assert_tracks_are_kept("plain.mov")
 
-    assert_warnings(run(line, "kept.mov", "--keep", "depth,color,alpha"), [TEN_OF_TWELVE, ROUNDED])
+    assert_warnings(run(line, "kept.mov"), [TEN_OF_TWELVE])
     assert open_source("kept.mov").color == open_source("in.mov").color
     assert np.abs(native("kept.mov") - native("in.mov"))[..., 3].max() < 1
     kept, plain = (shown(name, on_white=True)[:, :32].mean((0, 1)) for name in ("kept.mov", "plain.mov"))
     assert kept == pytest.approx(plain, abs=2)
 
-    write_exr("lit", lit(shot()))
-    assert_warnings(run(line.replace("{clip}", "lit"), "out/%04d.exr"), ["highlights above white"])
+
+@pytest.mark.parametrize("edit", ["--move 1:40,20", "--copy 1:40,20"])
+def test_a_moved_lamp_keeps_its_light_and_its_fine_levels(edit):
+    light = lit(shot())
+    light[:, *LAMP] = np.linspace(4, 8, 24)[:, None]
+    masks = np.zeros((footage.NUM_FRAMES, 64, 96), np.uint8)
+    masks[:, 2:22, 2:30] = 1
+    write_exr("in", light), write_frames(Path("masks"), masks)
+    assert cli.main(["edit", "in", "masks", *edit.split(), "-o", "out/"]) == 0
+    result = read_exr("out")
+    assert result[:, 26:38, 46:66] == pytest.approx(light[:, 6:18, 6:26], rel=0.01)
+    assert (result[:, *LAMP].max() < 1) == edit.startswith("--move")
 
 
-@pytest.mark.parametrize("name", ["H.264 in P3", "ProRes 422"])
-@pytest.mark.parametrize("command", COMMANDS)
-def test_pixels_that_were_changed_in_8_bits_are_named_in_a_deeper_file(run, command, name):
-    case = FORMATS[name]
-    case.write()
-    write_png(Path("graded.png"), shown("in.mov", on_white=True) // 2)
-    warnings = run(COMMANDS[command].replace("key.png", "graded.png"), case.out)
-    is_rounded = command in ("keyframes", "edit") and case.bits > 8
-    assert [ROUNDED in warning for warning in warnings] == [True] * is_rounded
+def test_a_bright_sky_goes_on_behind_a_removed_object():
+    light, masks = np.full((footage.NUM_FRAMES, 64, 96, 3), 3.0), np.zeros((footage.NUM_FRAMES, 64, 96), np.uint8)
+    light[:, 24:40, 40:56], masks[:, 24:40, 40:56] = 0.1, 1
+    write_exr("in", light), write_frames(Path("masks"), masks)
+    assert cli.main(["edit", "in", "masks", "--remove", "1", "-o", "out/"]) == 0
+    assert read_exr("out") == pytest.approx(3, rel=0.1)
+
+
+def test_alpha_follows_a_moved_object():
+    frames, masks = np.insert(shot(), 3, 0, axis=3), np.zeros((footage.NUM_FRAMES, 64, 96), np.uint8)
+    frames[:, 24:40, 16:32, 3] = masks[:, 24:40, 16:32] = 1
+    write_pngs("in", frames, np.uint8), write_frames(Path("masks"), masks)
+    assert cli.main(["edit", "in", "masks", "--move", "1:40,0", "-o", "out/"]) == 0
+    result = native("out")
+    assert result[:, :, :48, 3].max() == 0
+    assert np.abs(result[:, 26:38, 58:70] - native("in")[:, 26:38, 18:30]).max() <= 2
+
+
+def test_a_lamp_shines_on_after_a_new_grade(run):
+    write_exr("in", lit(shot()))
+    write_png(Path("graded.png"), (shown("in", on_white=True) * 0.9).astype(np.uint8))
+    run("keyframes {clip} graded.png --at 0f --method strokes --steps 1", "out/")
+    assert read_exr("out")[0, 8:16, 8:24].min() > 5
 
 
 def test_side_by_side_has_8_bits_and_says_so(run):
     FORMATS["ProRes 422"].write()
-    assert_warnings(run(COMMANDS["translate"], "out.mov", "--side-by-side"), ["only 8-bit sRGB"])
+    assert_warnings(run(COMMANDS["translate"], "out.mov", "--side-by-side"), ["depth of 10 bits"])
     assert_tracks_are_kept("out.mov")
     assert_warnings(run(COMMANDS["translate"], "b.mov", "--side-by-side", "--keep", "depth", code=2), ["side by side"])
 
@@ -233,7 +269,7 @@ def test_colors_outside_srgb_pass_through_a_model(run):
 
 
 @pytest.mark.parametrize("command", ["translate", "keyframes", "deflicker", "edit"])
-def test_nan_is_replaced_and_negative_light_is_kept_or_named(run, command):
+def test_nan_is_replaced_and_negative_light_is_kept(run, command):
     light = lit(shot())
     light[:, 30, 50], light[:, 10, 10], light[:, 24:32, 70:90, 2] = np.nan, np.inf, -0.05
     write_exr("in", light, np.float32)
@@ -242,14 +278,29 @@ def test_nan_is_replaced_and_negative_light_is_kept_or_named(run, command):
     assert np.isfinite(result).all()
     assert result[:, 10, 10] == pytest.approx(8, rel=0.05)
     assert result[:, 26:30, 74:86, 2] == pytest.approx(-0.05, rel=0.3)
-    assert any("negative values are clipped" in warning for warning in run(COMMANDS[command], "frames/"))
 
 
-def test_exr_keeps_its_attributes_and_names_its_further_channels(run):
+def test_exr_keeps_its_attributes_and_its_further_channels(run):
     timecode = OpenEXR.TimeCode()
     timecode.hours, timecode.frame = 1, 7
     write_exr("in", lit(shot()), channels={"Z": np.ones((64, 96), np.float32)}, timeCode=timecode, owner="A001")
-    assert_warnings(run(COMMANDS["translate"], "out/%04d.exr"), ["the channels Z"])
+    assert_warnings(run(COMMANDS["translate"], "out/%04d.exr"), [])
     result = OpenEXR.File("out/1001.exr")
     assert (result.header()["owner"], result.header()["timeCode"].hours, result.header()["timeCode"].frame) == ("A001", 1, 7)
-    assert_warnings(run(COMMANDS["translate"], "frames/"), ["the attributes owner, timeCode", "highlights"])
+    assert (result.channels()["Z"].pixels == 1).all()
+    assert_warnings(run(COMMANDS["translate"], "frames/%04d.png"), ["highlights above white"])
+    assert_warnings(run(COMMANDS["edit"], "blurred/", code=2), ["would lose its channels Z"])
+    run(COMMANDS["edit"], "blurred/", "--allow-loss")
+    assert list(OpenEXR.File("blurred/shot.1001.exr").channels()) == ["RGB"]
+
+
+@pytest.mark.parametrize("command", ["translate", "keyframes", "deflicker", "edit"])
+def test_damaged_frames_are_refused_unless_they_are_accepted(run, command):
+    path = write_video(Path("in.mov"), shot())
+    with av.open(str(path)) as file:
+        place, size = [(packet.pos, packet.size) for packet in file.demux(video=0)][1]
+    content = path.read_bytes()
+    path.write_bytes(content[:place] + bytes(size) + content[place + size :])
+    assert_warnings(run(COMMANDS[command], "out.mov", code=2), ["damaged after 0.00 s"])
+    assert_warnings(run(COMMANDS[command], "out.mov", "--allow-truncated"), ["the frames that can be decoded are used"])
+    assert open_source("out.mov").count() == footage.NUM_FRAMES

@@ -105,7 +105,7 @@ CUT_SHORT = {
 """By the start of a line, functions that take minutes or open ports. The line ends there, and their arguments are its result."""
 CONDITIONAL = {
     *("allow_trim", "allow_truncated", "allow_path", "strict", "fail_on_findings", "max_megabytes", "max_failed_checks"),
-    *("fail_on_melting", "requeue", "devices", "open_"),
+    *("fail_on_melting", "requeue", "devices", "open_", "allow_loss"),
 }
 """Options that matter only when something goes wrong, or that start other programs."""
 RECORDS = re.compile("second|minutes|^ms|free|provenance")

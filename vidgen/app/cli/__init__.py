@@ -239,7 +239,7 @@ def _hint_for(error: VidgenError | FlowError) -> str | None:
     if isinstance(error, OutputExistsError):
         return "add --overwrite to replace it, or give this output another name"
     if isinstance(error, DamagedVideoError) and error.hint is None:
-        return "with --allow-truncated, animate and evaluate use the available frames"
+        return "with --allow-truncated, animate, deflicker, edit, evaluate, keyframes and translate use the readable frames"
     return error.hint
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import logging
 import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
@@ -10,12 +11,13 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 from pydantic import AfterValidator, Field
 
+from vidgen.app.commands.footage import Consent
 from vidgen.app.commands.functions import call
 from vidgen.app.commands.one_image import OneImage, Shaped, stated
-from vidgen.errors import ConfigError
+from vidgen.errors import ConfigError, InputError
 from vidgen.media.imaging.weather import FALLING, Weather
 from vidgen.system import durable, file_types, progress
-from vidgen.system.tasks import AllowTruncated, Argument, Clips, ClipTask, Open, Option, Share, Source, Unused, VideoQuality
+from vidgen.system.tasks import Argument, Clips, ClipTask, Open, Option, Share, Source, Unused, VideoQuality
 
 if TYPE_CHECKING:
     from vidgen.animation.cinemagraph.steering import Steering
@@ -23,6 +25,9 @@ if TYPE_CHECKING:
     from vidgen.animation.results import Animation, Plan
 
 _MOVEMENTS = ("sway", "flow", "flicker", "rock", "breathe", "steam", "smoke", "still")
+log = logging.getLogger(__name__)
+
+_HIGHLIGHTS = "highlights above white"
 _OF_WALKS = ("start_scale", "alpha", "beta")
 _MAX_FRAMES = 2000
 """Without a trained model; the patch method holds all frames in memory."""
@@ -67,7 +72,7 @@ def _factor(text: str) -> tuple[str, float]:
         raise ValueError("expected WHAT:FACTOR, such as sky:0.5") from None
 
 
-class Animate(Shaped, OneImage, ClipTask):
+class Animate(Shaped, OneImage, Consent, ClipTask):
     """Animate a still image, loop a clip, or learn one (SinGAN).
 
     In a photo, sky and water flow, boats rock, plants sway and flames flicker in a loop. If little would move, the camera
@@ -145,7 +150,6 @@ class Animate(Shaped, OneImage, ClipTask):
     score: bool = False
     """Measure motion, sharpness and border artifacts."""
     quality: VideoQuality = "good"
-    allow_truncated: AllowTruncated = False
 
     def unused(self) -> Unused:
         """What the method for this source does not take."""
@@ -219,7 +223,38 @@ class Animate(Shaped, OneImage, ClipTask):
         """Set the default output, next to the input."""
         from vidgen.media.places import result_beside
 
-        return self.changed(out=result_beside(self.clip, ".mp4"))
+        lost, unkept = self._losses(".mp4")
+        self._refuse(unkept)
+        if lost == unkept:
+            return self.changed(out=result_beside(self.clip, ".mp4"))
+        is_light = _HIGHLIGHTS in lost and _HIGHLIGHTS not in unkept
+        return self.changed(out=f"{result_beside(self.clip, '', '-loop')}/" if is_light else result_beside(self.clip, ".mov"))
+
+    def _losses(self, suffix: str) -> tuple[list[str], list[str]]:
+        """What an animation with this suffix lacks of its input, and the part of that which the method cannot keep."""
+        from vidgen.animation import library
+        from vidgen.animation.clip_animation import is_plain_loop
+        from vidgen.media import film
+        from vidgen.media.frames import open_source
+        from vidgen.media.sinks import WITHOUT_ALPHA
+        from vidgen.system import file_types
+
+        if self.clip == "-" or file_types.is_model(self.clip):
+            return [], []
+        source = open_source(self.clip, allow_truncated=self.allow_truncated)
+        walk, options, is_clip = self._walk(), self.settings(), library.is_clip(self.clip)
+        keeps_alpha = not (is_clip or self.like or self.weather) and library.is_walk(walk, options, self._steering())
+        features = {
+            "transparency": (source.is_transparent(), keeps_alpha, suffix not in WITHOUT_ALPHA),
+            _HIGHLIGHTS: (source.color.is_float, is_clip and is_plain_loop(walk, options), suffix == film.EXR),
+        }
+        lost = [name for name, (is_there, is_kept, is_held) in features.items() if is_there and not (is_kept and is_held)]
+        return lost, [name for name in lost if not features[name][1]]
+
+    def _refuse(self, lost: list[str]) -> None:
+        if lost and not self.allow_loss:
+            hint = "accept the loss with `allow_loss`, or name an .mp4 or a .gif as the output"
+            raise InputError(f"{self.clip}: this kind of animation would lose its {' and '.join(lost)}", hint=hint)
 
     def suffix(self, *, picture: bool) -> str:
         """Results are videos, even for images."""
@@ -268,10 +303,16 @@ class Animate(Shaped, OneImage, ClipTask):
         from vidgen.animation.images import size_text
         from vidgen.animation.results import open_writer
         from vidgen.evaluation.metrics.single import AnimationMeter
-        from vidgen.media import images
+        from vidgen.media import film, images
         from vidgen.media.frames import open_source
         from vidgen.media.imaging.conditions import resize_image
+        from vidgen.media.sinks import WITHOUT_ALPHA, is_folder, suffix_of
 
+        suffix = film.EXR if is_folder(self.output) else suffix_of(self.output)  # a folder takes any kind of frames
+        lost, unkept = self._losses(suffix)
+        self._refuse([] if suffix in WITHOUT_ALPHA else unkept)
+        if lost:
+            log.warning("%s: leaves out the source's %s", self.output, ", ".join(lost))
         animation = library.animate(
             self.clip,
             self._walk(),

@@ -8,8 +8,9 @@ from collections.abc import Mapping, Sequence
 from fractions import Fraction
 from typing import TYPE_CHECKING, Any, Literal
 
+from vidgen.app.commands.footage import FootageTask
 from vidgen.system import durable, progress
-from vidgen.system.tasks import ClipTask, Cut, ImageRate, Open, Share, Threads, Unused, VideoQuality, unused_rate
+from vidgen.system.tasks import Open, Share, Threads, Unused, unused_rate
 
 if TYPE_CHECKING:
     from vidgen.editing.deflickering.clips import Measured
@@ -20,7 +21,7 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 
-class Deflicker(Cut, ClipTask):
+class Deflicker(FootageTask):
     """Steady the brightness, color and texture of a video.
 
     Removes pulsing light, and flicker from filters or image models that change each frame separately. Cuts, sound and sharpness are
@@ -28,25 +29,26 @@ class Deflicker(Cut, ClipTask):
     """
 
     examples = "vidgen deflicker clip.mp4\nvidgen deflicker street.mp4 -o steady.mp4 --strength 0.7"
+    mark = "-steady"
 
     open_: Open = False
     strength: Share = 1.0
     """How much of the flicker to remove."""
     color_drift: Literal["auto", "remove", "keep"] = "auto"
     """Slow changes of color, as after colorizing. auto removes them if the colors also flicker, and change back in the end."""
-    quality: VideoQuality = "good"
-    fps: ImageRate = None
     threads: Threads = None
 
     def unused(self) -> Unused:
         """The rate of folders."""
         return unused_rate(self.clip)
 
-    def placed(self) -> Deflicker:
-        """Set the default output, next to the clip."""
-        from vidgen.media.places import result_beside
+    def open(self, clip: str) -> FrameSource:
+        """Open a clip, with the overscan of OpenEXR if its result can hold that."""
+        from vidgen.media import film, sinks
 
-        return self.changed(out=result_beside(self.clip, ".mp4", "-steady"))
+        source = super().open(clip)
+        holds_overscan = self.out is None or sinks.is_folder(self.out) or sinks.suffix_of(self.out) == film.EXR
+        return source.with_overscan() if holds_overscan else source
 
     def places(self) -> list[durable.Output]:
         """The steady clip."""
@@ -69,15 +71,17 @@ class Deflicker(Cut, ClipTask):
         """Deflicker the clip."""
         from vidgen.editing.deflickering.clips import deflicker
         from vidgen.evaluation.inspection import inspect_video
-        from vidgen.media.frames import folder_rate, open_source
+        from vidgen.media.frames import open_source
+        from vidgen.media.planning import plan_result
         from vidgen.system import cpus
 
         cpus.limit(self.threads)
         started = time.monotonic()
-        source = open_source(self.clip, start=self.start, end=self.end, frame_rate=folder_rate(self.fps))
+        source = self.open(self.clip)
+        plan_result(source, self.output, self.request())
         before, findings = inspect_video(source)
         boiling = {frame for finding in findings if finding.kind == "boiling" for frame in _frames_of(finding, source)}
-        options: dict[str, Any] = {"strength": self.strength, "quality": self.quality, "claim": claim}
+        options: dict[str, Any] = {"strength": self.strength, "request": self.request(), "claim": claim}
         measured = deflicker(source, self.output, boiling=boiling, holds_colors=self._holds_colors(findings), **options)
         exposure, result = measured.exposure, open_source(self.output, frame_rate=source.frame_rate)
         after, left = inspect_video(result)

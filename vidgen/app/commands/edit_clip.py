@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar
 import pydantic
 
 from vidgen.app.commands.answers import listed_runs, lost_lines, written_video
+from vidgen.app.commands.footage import Consent, default_output
 from vidgen.app.commands.functions import call
 from vidgen.editing.options import EditOptions, EffectOptions, object_names, obscured_names, with_objects
 from vidgen.errors import ConfigError, InputError, printable
@@ -45,6 +46,8 @@ if TYPE_CHECKING:
     from vidgen.editing.kept_maps import KeptMaps
     from vidgen.editing.naming import NamedLabels
     from vidgen.media.frames import ImageSource
+    from vidgen.media.planning import Request
+    from vidgen.media.sources import FrameSource
     from vidgen.models.scene import edits
 
 log = logging.getLogger(__name__)
@@ -68,7 +71,7 @@ class _Former(Conditioning, Styles):
     """See edit-image."""
 
 
-class Edit(EditOptions, EffectOptions, Compute, _Former):
+class Edit(EditOptions, EffectOptions, Consent, Compute, _Former):
     """Remove, move, blur or cut out the objects of a clip.
 
     An OBJECT is a few English words: 'tennis player' selects one object, while 'people' and 'all red cars' select every match.
@@ -145,13 +148,13 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
         from vidgen.app.jobs import driver
         from vidgen.editing.albums import is_album
         from vidgen.editing.kept_maps import KeptMaps
-        from vidgen.media.frames import folder_rate
+        from vidgen.media.frames import accepting_damage, folder_rate
 
         if (former := self.today()) is not self:
             return dict(driver.run(former))
         self._check_options()
-        kept = KeptMaps(self.clip, folder_rate(self.fps))
-        with on_device(self.device):
+        with on_device(self.device), accepting_damage(self.allow_truncated):
+            kept = KeptMaps(self.clip, folder_rate(self.fps))
             return self._run_album(kept.source) if is_album(kept.source) else self._with_defaults(kept)._run(kept)
 
     def _run_album(self, album: ImageSource) -> dict[str, Any]:
@@ -192,6 +195,8 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
 
         started = time.monotonic()
         names, obscured = [*object_names(self, self), *self.select], obscured_names(self)
+        if not self.preview:
+            self._check_results(kept.source)
         if self.labels is None:
             self._prepare_search(kept, names)
         if self.preview:
@@ -222,13 +227,36 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
         if self.select and not (self._layers or self.background or self.preview):
             raise ConfigError("`select`: only chooses the objects of `matte`, `cutout`, `plate` and `background`")
 
+    @property
+    def _request(self) -> Request:
+        from vidgen.media.planning import Request
+
+        return Request(self.keep, self.allow_loss, self.quality)
+
+    def _check_results(self, clip: FrameSource) -> None:
+        """Refuse damage and losses before anything is tracked."""
+        from vidgen.editing.clips import plan_results
+        from vidgen.media.anonymity import anonymized
+
+        clip = anonymized(clip) if self.blur or self.pixelate else clip
+        plan_results(clip, self._request, self._video(clip), self.plate, self.cutout)
+
+    def _video(self, clip: FrameSource) -> str | None:
+        """The place of the edited video, if there is one. The clip's own container is the first choice."""
+        only_layers = self._layers and self.out is None  # what is obscured in them is no reason for another video
+        if not (self._rearranges or self.background or ((self.blur or self.pixelate) and not only_layers)):
+            return None
+        own = Path(self.clip).suffix.lower()
+        return self.out or default_output(
+            self.clip, clip, self._request, "-edited", own if own in (".mov", ".mkv", ".webm") else ".mp4"
+        )
+
     def _prepare_search(self, kept: KeptMaps, names: Sequence[str]) -> None:
         """Tracking takes minutes, so whatever would fail after it fails now."""
         from vidgen.editing import naming
         from vidgen.editing.backdrops import open_backdrop
         from vidgen.editing.parsing import check_syntax
-        from vidgen.media.frames import check_alpha, files_read, output_place
-        from vidgen.media.results import check_keep
+        from vidgen.media.frames import files_read, output_place
 
         queries = naming.missing_objects(kept, names, obscured_names(self))
         if (self.paint or self.set_class) and (hidden := [query.name for query in queries if query.is_obscured]):
@@ -243,10 +271,6 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
             return
         if self.background:
             open_backdrop(self.background, kept.source)
-        if self.cutout is not None:
-            check_alpha(self.cutout)
-        for out in filter(None, (self.out, self.plate)):
-            check_keep(self.keep, out)
         if not self.preview:
             places = [output_place(out) for out in (self.out, *self._layers.values()) if out is not None]
             durable.check_places(places, inputs=files_read(self.clip), overwrite=self.overwrite)
@@ -256,16 +280,13 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
 
     def _write(self, editor: Editor) -> dict[str, Any]:
         from vidgen.media.frames import files_read
-        from vidgen.media.places import result_beside
 
         edit = self._edit(editor)
         if edit is None:
             return {"classes": editor.class_shares()}
-        only_layers = self._layers and self.out is None  # what is obscured in them is no reason for another video
-        changes_video = self._rearranges or self.background or (edit.obscured and not only_layers)
-        out = (self.out or result_beside(self.clip, self._suffix(editor.scene.num_frames), "-edited")) if changes_video else None
+        out = self._video(editor.timing)
         inputs = files_read(self.background) if self.background else ()
-        editor.write(edit, out, quality=self.quality, keep=self.keep, overwrite=self.overwrite, inputs=inputs, **self._layers)
+        editor.write(edit, out, request=self._request, overwrite=self.overwrite, inputs=inputs, **self._layers)
         return {
             "output": str(out or next(iter(self._layers.values()))),
             **self._layers,
@@ -312,13 +333,6 @@ class Edit(EditOptions, EffectOptions, Compute, _Former):
             )
         log.info("the foreground subjects are: %s", ", ".join(editor.table.names[label] for label in subjects))
         return tuple(subjects)
-
-    def _suffix(self, num_frames: int) -> str:
-        """That of the default output: the clip's own container can hold its tracks."""
-        if _is_image(self.clip) and num_frames == 1:
-            return ".png"
-        suffix = Path(self.clip).suffix.lower()
-        return suffix if suffix in (".mov", ".mkv", ".webm") else ".mp4"
 
     def _editor(self, maps: NamedLabels, names: Sequence[str]) -> Editor:
         from vidgen.app.commands.inputs import load_model

@@ -41,6 +41,19 @@ def has_label_table(model: Path, compute: Compute) -> bool:
     return read_card(model)[0].table is not None
 
 
+def model_reads_footage(model: Path, compute: Compute) -> bool:
+    """Tell whether a model's main input is footage, whose depth, color and alpha its results keep."""
+    from vidgen.inference.loading import GRAPH_SUFFIX
+    from vidgen.inference.results import reads_footage
+
+    if model.suffix.lower() == GRAPH_SUFFIX:
+        return reads_footage(load_model(model, compute).condition)
+    from vidgen.models.conditions.settings import ConditionSettings
+    from vidgen.models.weights.model_file import read_card
+
+    return reads_footage(config.from_data(read_card(model)[0].condition, ConditionSettings, paths.display(model)))
+
+
 def check_order(model: Path, inputs: Sequence[str | Path]) -> None:
     """Check that the model comes before the inputs.
 
@@ -89,10 +102,16 @@ def check_training(path: Path | None) -> None:
     config.read(path)
 
 
-def place_of_result(model: Path, clip: str) -> str:
-    """The default path of a translation, not yet in use: in `results` of the run, or else next to the input."""
+def place_of_result(model: Path, clip: str, fitting: str | None) -> str:
+    """The default path of a translation, not yet in use: in `results` of the run, or else next to the input.
+
+    Args:
+        fitting: the suffix that its footage needs, or / for a folder; None if it is not made of footage.
+    """
+    if fitting == "/":
+        return f"{place_of_result(model, clip, '')}/"
     several = len(list_sources(clip)) > 1
-    suffix = "" if several else ".png" if is_still_image(clip) else ".mp4"
+    suffix = "" if several else fitting if fitting is not None else ".png" if is_still_image(clip) else ".mp4"
     beside = result_beside(clip, suffix, "-translated")
     if file_types.kind_of(model) != "a run folder":
         return str(beside)

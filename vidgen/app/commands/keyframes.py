@@ -5,44 +5,41 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 from typing import Annotated, Any, Literal
 
 import numpy as np
 
 from vidgen.app.commands import answers
+from vidgen.app.commands.footage import FootageTask
 from vidgen.editing.stylization import correction
 from vidgen.editing.stylization.keyframes import Keys, checked_cuts, read_keys
 from vidgen.editing.stylization.look import NUM_STEPS, averaged_over_shifts, learned_look
 from vidgen.editing.stylization.propagation import propagated
 from vidgen.errors import ConfigError, printable
-from vidgen.media.frames import FrameSource, files_read, folder_rate, open_source, output_place, write_edited
-from vidgen.media.places import look_path, result_beside
-from vidgen.media.results import check_keep
+from vidgen.media.frames import FrameSource, files_read, output_place, write_edited
+from vidgen.media.places import look_path
+from vidgen.media.planning import Request, plan_result
 from vidgen.media.working import OpaqueSource
 from vidgen.system import durable, progress
-from vidgen.system.keeping import ALPHA
 from vidgen.system.tasks import (
     Argument,
     Clips,
-    ClipTask,
     Compute,
     Count,
-    Cut,
     Duration,
-    ImageRate,
     Keep,
     Open,
     Option,
     Seed,
     Source,
     Unused,
-    VideoQuality,
     unused_rate,
 )
 
 
-class Keyframes(Cut, Compute, ClipTask):
+class Keyframes(FootageTask, Compute):
     """Give a whole clip the style of a few frames that you painted over.
 
     STYLED are frames of the clip, restyled by hand or by any program. Each is placed by its edges, and by the frame number in
@@ -51,6 +48,7 @@ class Keyframes(Cut, Compute, ClipTask):
     """
 
     examples = "vidgen keyframes clip.mp4 styled/3.png\nvidgen keyframes clip.mp4 styled/ -o painted.mp4 --time-limit 5m"
+    mark = "-styled"
 
     clips: Annotated[Clips, Argument("CLIP", several="all", decides=False, is_one=True)] = ()
     styled: Annotated[tuple[Source, ...], Argument("STYLED...", several="never")] = ()
@@ -63,9 +61,7 @@ class Keyframes(Cut, Compute, ClipTask):
     """Training steps. [default: 300 for strokes, 500 for a correction]"""
     time_limit: Duration | None = None
     """Train for this time instead, such as 90s, 5m."""
-    quality: VideoQuality = "good"
     keep: Keep = ()
-    fps: ImageRate = None
     seed: Seed = 0
 
     def unused(self) -> Unused:
@@ -80,9 +76,9 @@ class Keyframes(Cut, Compute, ClipTask):
         if not self.styled and self.inputs is None:
             raise ConfigError("no styled frame was given", hint="paint over a frame of the clip, and add its file")
 
-    def placed(self) -> Keyframes:
-        """Set the default output, next to the clip."""
-        return self.changed(out=result_beside(self.clip, ".mp4", "-styled"))
+    def request(self) -> Request:
+        """What the result is to keep."""
+        return replace(super().request(), keep=self.keep)
 
     def places(self) -> list[durable.Output]:
         """The clip, and the model of its look."""
@@ -103,9 +99,8 @@ class Keyframes(Cut, Compute, ClipTask):
             InputError: the clip is too small, or a styled frame does not belong to it.
         """
         started = time.monotonic()
-        source = open_source(self.clip, start=self.start, end=self.end, frame_rate=folder_rate(self.fps))
-        check_keep(self.keep, self.output)
-        if ALPHA in self.keep:
+        source = self.open(self.clip)
+        if plan_result(source, self.output, self.request()).has_alpha:
             source = OpaqueSource(source)
         keys = read_keys(self.styled, source, at=self.at)
         cuts, look = checked_cuts(source, keys), look_path(self.output)
@@ -113,7 +108,7 @@ class Keyframes(Cut, Compute, ClipTask):
         with (self._corrected if is_correction else self._painted)(source, keys, cuts) as (model, frames):
             frames = progress.follow(frames, f"painting {source.name}", source.count())
             with durable.together():
-                write_edited(source, frames, self.output, keep=self.keep, quality=self.quality, claim=claim)
+                write_edited(source, frames, self.output, self.request(), is_repainted=True, claim=claim)
                 durable.write_bytes(look, model.read_bytes())
         return {
             "output": self.output,

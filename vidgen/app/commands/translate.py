@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import itertools
 import logging
 import os
@@ -13,6 +14,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import pydantic
 
+from vidgen.app.commands.footage import Consent, suffix_in_batch
 from vidgen.app.commands.functions import call
 from vidgen.errors import ConfigError, InputError, VidgenError, printable
 from vidgen.inference.annotation_options import AnnotationOptions
@@ -51,6 +53,7 @@ if TYPE_CHECKING:
     from vidgen.inference.styles import StyleAssignment
     from vidgen.media.frames import FrameSource
     from vidgen.media.labels import LabelTable
+    from vidgen.media.planning import Request
 
 log = logging.getLogger(__name__)
 
@@ -68,7 +71,7 @@ def _split_commas(given: Any) -> Any:
     return tuple(text.strip() for entry in entries for text in str(entry).split(",")) if isinstance(entries, Sequence) else given
 
 
-class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
+class Translate(Conditioning, Styles, Consent, Cut, Compute, ClipTask):
     """Make a street of label maps, or run a model of your own.
 
     MODEL is a run folder, a weights file, or the name of an included model. street-hd is the vid2vid network: fast, trainable and
@@ -162,7 +165,7 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
         if not self.photos:
             yield "without `photos`", ("random_weather",)
         else:
-            yield "with `photos`, which keep their format", ("keep",)
+            yield "with `photos`, which keep their format", ("keep", "allow_loss", "allow_truncated")
         if not self.model.is_dir():
             yield "unless the model is a run folder", ("checkpoint",)
 
@@ -244,8 +247,36 @@ class Translate(Conditioning, Styles, Cut, Compute, ClipTask):
     def placed(self) -> Translate:
         """Set the default output, in the run or next to the input."""
         from vidgen.app.commands.inputs import place_of_result
+        from vidgen.media.frames import list_sources
+        from vidgen.media.planning import default_suffix
 
-        return self.changed(out=place_of_result(self.model, self.clip))
+        footage = self.frames or self.clip
+        is_footage = self._makes_footage and not is_standard_input(footage) and len(list_sources(footage)) == 1
+        fitting = default_suffix(self._open_footage(footage), self._request) if is_footage else None
+        return self.changed(out=place_of_result(self.model, self.clip, fitting))
+
+    def fitting_suffix(self, clip: str) -> str | None:
+        """That of a format which loses nothing of the footage."""
+        return suffix_in_batch(clip, self._open_footage, self._request) if not self.frames and self._makes_footage else None
+
+    @functools.cached_property
+    def _makes_footage(self) -> bool:
+        from vidgen.app.commands.inputs import model_reads_footage
+
+        return not (self.side_by_side or self.explain or self.photos) and (
+            bool(self.frames) or model_reads_footage(self.model, self)
+        )
+
+    @property
+    def _request(self) -> Request:
+        from vidgen.media.planning import Request
+
+        return Request(self.keep, self.allow_loss, self.quality)
+
+    def _open_footage(self, clip: str | Path) -> FrameSource:
+        from vidgen.media.frames import open_source
+
+        return open_source(clip, allow_truncated=self.allow_truncated)
 
     @property
     def fills_folder(self) -> bool | None:
@@ -469,6 +500,7 @@ class Translator:
             annotation_format=task.annotation_format,
             min_box_size=task.min_box_size,
             keep=task.keep,
+            allow_loss=task.allow_loss,
         )
 
     @property
@@ -508,6 +540,7 @@ class Translator:
         return {
             "start": task.start,
             "end": task.end,
+            "allow_truncated": task.allow_truncated,
             "frame_rate": folder_rate(task.fps),
             "depth": None if task.depth is None else _of_clip(task, "depth", task.depth),
             "keep_plans": self._has_variants,

@@ -303,7 +303,7 @@ def lay_out(task: ClipTask, sources: Sequence[Source]) -> list[tuple[str, str]]:
                 raise InputError(f"{paths.display(source.output)}: must be inside the output folder", hint="give a path inside it")
             name += "/" if source.output.endswith(("/", os.sep)) else ""
         else:
-            name = stem_of(place, identity.lstrip("/")) + task.suffix(picture=is_still_image(place))
+            name = stem_of(place, identity.lstrip("/")) + (task.fitting_suffix(place) or task.suffix(picture=is_still_image(place)))
         result.append((identity, os.path.join(folder, name)))
     return result
 

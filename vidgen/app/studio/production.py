@@ -17,7 +17,7 @@ from vidgen.app.studio.edits import MAX_OBJECTS, Document, Edits, MovedObject
 from vidgen.app.studio.jobs import Job
 from vidgen.app.studio.projects import MAX_CLASSES, PaintClass, Project
 from vidgen.app.studio.reels import companions_of
-from vidgen.app.studio.results import new_result, results_of, run_command
+from vidgen.app.studio.results import new_result, results_of, run_command, suffix_for
 from vidgen.app.studio.state import INCLUDED, Studio
 from vidgen.editing.clips import table_of
 from vidgen.errors import InputError
@@ -99,13 +99,14 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         needs_model = edits.to_edit(project).repaint is not None or not over
         own_editor = studio.open_editor(project, with_model=needs_model, with_clip=over)
         command = edit_command(project, edits, own_editor.scene.num_frames) if over else []
+        suffix = suffix_for(studio.clip_of(project).path) if over else ".mp4"
         basis = project.content() if command is None else project.tracks()
 
         def work(job: Job) -> None:
             # The editor of the previews already has the clean plate, which takes most of the time.
             with (
                 nullcontext(own_editor) if needs_model else studio.borrowed_editor(project, "frames") as editor,
-                new_result(project, job, "edit", basis=basis) as (out, record),
+                new_result(project, job, "edit", suffix, basis=basis) as (out, record),
             ):
                 record(["studio", project.folder, "--render"] if command is None else command)
                 edit = edits.for_frames(project, editor) if over else edits.to_edit(project)
@@ -121,8 +122,10 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
             raise InputError("select an object and track it first")
         command = layer_command(project, body.layer, body.objects, Edits.read(project.edits))
 
+        suffix = {"cutout": ".mov", "matte": ".mp4"}.get(body.layer) or suffix_for(studio.clip_of(project).path)
+
         def work(job: Job) -> None:
-            run_command(project, job, body.layer, command, ".mov" if body.layer == "cutout" else ".mp4", basis=project.tracks())
+            run_command(project, job, body.layer, command, suffix, basis=project.tracks())
 
         return studio.jobs.start(project.id, "film", work)
 

@@ -14,6 +14,8 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from vidgen.app.studio.jobs import Job
 from vidgen.app.studio.projects import Project
+from vidgen.media.frames import open_source
+from vidgen.media.planning import video_suffix
 from vidgen.system import durable
 from vidgen.system.platforms import quoted
 
@@ -117,6 +119,11 @@ def decimal(value: float) -> str:
 def results_of(project: Project) -> list[SavedResult]:
     """The latest last."""
     return [SavedResult(project, path) for path in project.saved_files()]
+
+
+def suffix_for(footage: Path) -> str:
+    """The format of a result that is made of some footage, such as .mov if that is transparent."""
+    return video_suffix(open_source(footage))
 
 
 @contextmanager

@@ -39,7 +39,7 @@ def deflicker(
     holds_colors: Literal["never", "if_they_return", "always"] = "never",
     **options: Any,
 ) -> Measured:
-    """Write a clip without its flicker; `options` are those of `open_sink`.
+    """Write a clip without its flicker; `options` are those of `write_native`.
 
     Args:
         strength, boiling: see `steadied`.
@@ -48,13 +48,10 @@ def deflicker(
     Raises:
         InputError: there is one frame only.
     """
-    native, has_alpha = source.native(), False
+    native = source.native()
 
     def colors(doing: str) -> Iterator[np.ndarray]:
-        nonlocal has_alpha
-        for frame in progress.follow(native, f"{doing} {source.name}", source.num_frames):
-            has_alpha |= frame.pixels.shape[2] == 4
-            yield frame.pixels
+        return (frame.pixels for frame in progress.follow(native, f"{doing} {source.name}", source.num_frames))
 
     exposure = measure_exposure(colors("measuring"))
     if len(exposure.scenes) < 2:
@@ -71,6 +68,6 @@ def deflicker(
 
     frames = held_colors(steadied(native, exposure, strength, boiling), exposure.scenes, held, strength)
     frames = progress.follow(frames, f"deflickering {source.name}", len(exposure.scenes))
-    write_native(source, frames, out, has_alpha=has_alpha, **options)
+    write_native(source, frames, out, **options)
     removed = [drift for drift in drifts if drift.scene in held]
     return Measured(exposure, removed, kept=[drift for drift in drifts if drift not in removed])

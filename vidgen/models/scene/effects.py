@@ -54,14 +54,27 @@ def with_background(frame: np.ndarray, subjects: np.ndarray, new: np.ndarray | N
 
     The background is continued behind the subjects first. So their colors do not bleed into the blur, and their edge is unmixed.
     """
+    behind = _continued(frame, subjects)
+    colors, alpha = cut_out(frame, behind, subjects, feather)
+    return over(_defocused(behind) if new is None else new, colors, alpha)
+
+
+def out_of_focus(frame: np.ndarray, subjects: np.ndarray) -> np.ndarray:
+    """The background of a frame, uint8 or float32 [H,W,C], as `with_background` blurs it."""
+    return _defocused(_continued(frame, subjects))
+
+
+def _continued(frame: np.ndarray, subjects: np.ndarray) -> np.ndarray:
     side = min(subjects.shape)
     scale = min(1.0, _BACKGROUND_SIDE_PIXELS / side)
     small = tuple(round(scale * length) for length in subjects.shape)
     near = grown(subjects, _HALO_SIDES * side)
     continued = interpolated(resized(frame, small), resized(near, small) == 0)
-    behind = over(frame, np.rint(resized(continued, frame.shape)).clip(0, 255).astype(np.uint8), near)
-    colors, alpha = cut_out(frame, behind, subjects, feather)
-    return over(widely_blurred(behind, _BACKGROUND_SIGMA_SIDES * side) if new is None else new, colors, alpha)
+    return over(frame, _like(frame, resized(continued, frame.shape)), near)
+
+
+def _defocused(background: np.ndarray) -> np.ndarray:
+    return widely_blurred(background, _BACKGROUND_SIGMA_SIDES * min(background.shape[:2]))
 
 
 def widely_blurred(image: np.ndarray, sigma_pixels: float) -> np.ndarray:
@@ -72,7 +85,7 @@ def widely_blurred(image: np.ndarray, sigma_pixels: float) -> np.ndarray:
 
 
 def _like(image: np.ndarray, values: np.ndarray) -> np.ndarray:
-    return np.rint(values).astype(np.uint8) if image.dtype == np.uint8 else values
+    return np.rint(values).clip(0, 255).astype(np.uint8) if image.dtype == np.uint8 else values
 
 
 def _blur_alpha(mask: np.ndarray, block: int) -> np.ndarray:

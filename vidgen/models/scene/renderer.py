@@ -10,11 +10,12 @@ import numpy as np
 
 from vidgen.errors import InputError
 from vidgen.media.imaging.conditions import resize_labels
+from vidgen.media.imaging.interpolation import interpolated
 from vidgen.media.imaging.masks import feathered, grown
 from vidgen.models.scene.bridging import BridgedMasks
 from vidgen.models.scene.compositing import color_matched, over
 from vidgen.models.scene.edits import Edit, Maps, Obscuring, Selection
-from vidgen.models.scene.effects import REACH_BLOCKS, block_pixels, obscured, with_background
+from vidgen.models.scene.effects import REACH_BLOCKS, block_pixels, obscured, out_of_focus, with_background
 from vidgen.models.scene.inpainting import inpainted
 from vidgen.models.scene.layers import Arrangement, Layer, arrange, arranged_maps, repainted
 from vidgen.models.scene.matting import cut_out
@@ -96,6 +97,24 @@ class Renderer:
         """Hide what an edit obscures in the pixels of a filmed frame, uint8 or float32 [H,W,C]."""
         return self._obscured(pixels, index, _obscured_at(index, edit), edit.grow)
 
+    def carry(self, pixels: np.ndarray, index: int, edit: Edit, *, is_plate: bool = False) -> np.ndarray:
+        """Take the pixels of a filmed frame, uint8 or float32 [H,W,C], where `frame` or `plate` takes them.
+
+        This serves what a rendering in 8-bit sRGB lacks: highlights, fine levels and alpha. Holes are only filled smoothly.
+        """
+        filmed = self.obscure(pixels, index, edit).astype(np.float32)
+        if is_plate:
+            arrangement = Arrangement(Selection.union(edit.objects).mask(self.scene.maps(index)))
+        else:
+            arrangement = arrange(self.scene, edit, index)
+        frame = self._compositor(index, edit).carry(filmed, index, edit, arrangement)
+        if edit.backdrop is not None and not is_plate:
+            subjects = grown(edit.backdrop.subjects.mask(arranged_maps(self.scene, arrangement, index)), edit.grow)
+            # A new background is opaque, and has nothing beyond sRGB.
+            behind = out_of_focus(frame, subjects) if edit.backdrop.frames is None else _opaque_black(frame)
+            frame = over(behind, frame, subjects)
+        return np.rint(frame).clip(0, 255).astype(np.uint8) if pixels.dtype == np.uint8 else frame
+
     def _obscured(self, pixels: np.ndarray, index: int, items: tuple[Obscuring, ...], grow: float) -> np.ndarray:
         for item in items:
             pixels = obscured(pixels, grown(self.hidden_mask(index, item.area), max(0, grow)), item.style, self._block(item))
@@ -127,6 +146,12 @@ class Renderer:
         return frame
 
 
+def _opaque_black(frame: np.ndarray) -> np.ndarray:
+    black = np.zeros_like(frame)
+    black[..., 3:] = 255
+    return black
+
+
 def _obscured_at(index: int, edit: Edit) -> tuple[Obscuring, ...]:
     return tuple(item for item in edit.obscured if item.times[0] <= index < item.times[1])
 
@@ -154,6 +179,18 @@ class Compositor:
             frame = self._with_shadow(frame, index, plate, layer)
         for layer in arrangement.layers:
             frame = self._with_object(frame, index, edit, layer)
+        return frame
+
+    def carry(self, filmed: np.ndarray, index: int, edit: Edit, arrangement: Arrangement) -> np.ndarray:
+        """Rearrange other values of a frame, float32 [H,W,C], as `composite` does its colors."""
+        frame, plate = filmed, self._plate(edit)
+        if arrangement.hole.any():
+            alpha = plate.alpha(index, arrangement.hole)
+            frame = over(frame, interpolated(filmed, alpha == 0), alpha)
+        for layer in arrangement.layers:
+            _, alpha = self._cut_out(index, edit, plate, layer.mask | layer.hidden)
+            moved = layer.transform(filmed, cv2.INTER_LINEAR, cv2.BORDER_REPLICATE)
+            frame = over(frame, moved, layer.transform(alpha, cv2.INTER_LINEAR) * ~layer.occluders)
         return frame
 
     def cutout(self, index: int, edit: Edit) -> np.ndarray:

@@ -28,7 +28,7 @@ from typing import Any
 
 from vidgen.errors import InputError, VidgenError
 from vidgen.media import images, paths
-from vidgen.media.frames import Frame, FrameSource, open_source
+from vidgen.media.frames import Frame, FrameSource, VideoSource, open_source
 from vidgen.media.video import FrameKind
 from vidgen.system import durable, progress
 
@@ -388,6 +388,8 @@ class ShardVideo(_ShardSource):
     def _opened(self, path: Path) -> FrameSource:
         if self._inner is None:
             self._inner = open_source(path, kind=self._kind)
+        elif isinstance(self._inner, VideoSource):
+            self._inner.accept_copy()  # the member may have been extracted again
         return self._inner
 
     def __iter__(self) -> Iterator[Frame]:

@@ -13,14 +13,17 @@ BLACK_LEVELS = 10.0
 """Added before colors are divided, since dark pixels are mostly noise."""
 _SPARSE = np.s_[::4, ::4]
 """Enough places to tell the exposure."""
+_BLEND_DIVISOR = np.float32(1 + 1e-5)
+"""OpenCV divides by this sum of the weights, which would cost the last of 16 bits."""
 _MAX_GAIN = 2.0
 """An image that needs more shows something else."""
 
 
 def over(below: np.ndarray, above: np.ndarray, alpha: np.ndarray) -> np.ndarray:
-    """One image over another of its type (Porter and Duff, 1984). Where alpha [H,W] is 0, 8-bit pixels stay exactly."""
+    """One image over another of its type (Porter and Duff, 1984). Where alpha [H,W] is 0, pixels keep their levels."""
     alpha = alpha.astype(np.float32, copy=False)
-    return cv2.blendLinear(above, below, alpha, 1 - alpha)
+    blended = cv2.blendLinear(above, below, alpha, 1 - alpha)
+    return blended if blended.dtype == np.uint8 else blended * _BLEND_DIVISOR
 
 
 def color_matched(image: np.ndarray, reference: np.ndarray, known: np.ndarray) -> np.ndarray:

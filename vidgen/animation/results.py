@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import bisect
 import itertools
+import logging
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -25,6 +26,8 @@ from vidgen.media.video import Quality
 
 if TYPE_CHECKING:
     from torch import Tensor
+
+log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True)
@@ -129,6 +132,8 @@ def open_writer(animation: Animation, path: str | Path, **options: Any) -> Itera
     own = SRGB if native is None else native.color
     suffix = film.EXR if own.is_float and is_folder(path) else suffix_of(path)
     color = nearest_color(own, suffix)
+    if (color.is_srgb, color.bits) != (own.is_srgb, own.bits):
+        log.warning("%s: colors are converted to %ssRGB, which is all that it holds", path, "8-bit " * (color.bits != own.bits))
     starts = itertools.accumulate(timing.durations, initial=0) if timing else itertools.count()
     durations = iter(timing.durations if timing else ())
     with open_sink(

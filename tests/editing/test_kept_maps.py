@@ -117,7 +117,7 @@ def test_training_takes_only_the_maps_that_were_asked_for():
     vidgen.edit("clip.mkv", blur="ball")
     assert not _has_labels(Path("clip.mkv"))
     drop_from_report("clip_fingerprint")
-    assert _has_labels(Path("clip.mkv")), "a run of 0.2 may have learned from them"
+    assert not _has_labels(Path("clip.mkv")), "as an edit of 0.2 left them"
     assert cli.main(["label", "clip.mkv", "--find", "ball"]) == 0
     assert _has_labels(Path("clip.mkv"))
 

@@ -59,11 +59,6 @@ class LabelReport(pydantic.BaseModel):
         """Whether an edit kept the maps only to save a later search. Those that someone asked for come with a head."""
         return bool(self.found) and self.head is None
 
-    @property
-    def is_for_training(self) -> bool:
-        """Whether training takes the maps unasked. Of caches, it takes only those of 0.2, whose runs must still resume."""
-        return not self.is_cache or self.clip_fingerprint is None
-
     def names_sibling(self, clip: Path) -> bool:
         """Whether the maps were made for a file with the stem of a clip, but another suffix."""
         labeled = PureWindowsPath(paths.split_cut(self.input or "")[0])  # it takes both kinds of slashes

@@ -494,7 +494,7 @@ def _clips_beside(settings: DataSettings, role: FileInput) -> dict[str, Path]:
     clips = {entry.stem: entry for entry in footage if not entry.stem.endswith(LABELS_MARK) and not is_generated(entry)}
     labels = settings.condition.labels
     if labels is not None and labels.folder == ".":
-        marked = {name: maps for name, maps in marked.items() if LabelReport.beside(maps).is_for_training} or marked
+        marked = {name: maps for name, maps in marked.items() if not LabelReport.beside(maps).is_cache} or marked
         clips = {name: path for name, path in clips.items() if name in marked}
     return {name: marked[name] for name in clips if name in marked} if role.reading == "labels" else clips
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
@@ -25,8 +24,6 @@ from vidgen.training.data.wildcards import is_expanded, split_at_wildcard
 from vidgen.training.survey.contents import NUM_COMPARED, sizes_among
 from vidgen.training.survey.layout import Layout
 from vidgen.training.survey.pairs import has_pair_of_folders, pair_of_families, pair_of_videos
-
-log = logging.getLogger(__name__)
 
 _UNLIKE_LEVELS = 25.0
 """Of `frame_difference`, from which neighboring images show different things."""
@@ -99,15 +96,13 @@ def _has_labels(clip: Path) -> bool:
     """
     maps = labels_beside(clip)
     report = LabelReport.beside(maps)
-    if not maps.exists() or not report.is_for_training:
+    if not maps.exists() or report.is_cache:
         return False
     if report.clip_fingerprint is not None and report.clip_fingerprint != clip_fingerprint(open_source(clip)):
         hint = f"label this clip; or, if the footage is the same, delete {paths.display(sidecar_path(maps))}"
         raise InputError(
             f"{paths.display(maps)}: these label maps were made for a different clip than {paths.display(clip)}", hint=hint
         )
-    if report.is_cache:
-        log.warning("learning from %s, the label maps of an earlier edit; delete it to learn without labels", paths.display(maps))
     return True
 
 

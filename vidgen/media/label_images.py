@@ -30,7 +30,7 @@ _HIGHEST_COUNTED = 128
 """Highest id that numbers a class; if blends have higher ones, values are gray levels."""
 _LEAST_OUTLINE_PIXELS, _MOST_RAMPS = 200, 0.09
 """Share of the outline that lies between its neighbors' ids: below 0.05 in real maps, above 0.11 after bilinear resizing."""
-_LEAST_REGIONS, _MOST_VALUES, _SAMPLED_ROWS = 3, 64, 128
+_SAMPLED_ROWS = 128
 _BLENDED = 0.75
 _MOST_BLENDED = 0.25
 _LEAST_SHARE = 0.005
@@ -88,16 +88,6 @@ def ids_in_channels(pixels: np.ndarray) -> np.ndarray | None:
 
 def _is_red_or_gray(pixels: np.ndarray) -> bool:
     return bool(not pixels[:, :, 1:].any() or (pixels == pixels[:, :, :1]).all())
-
-
-def has_regions(pixels: np.ndarray) -> bool:
-    """Whether an image consists of flat regions, in more values than a drawing and fewer than a photo."""
-    codes = packed(pixels[:: max(1, len(pixels) // _SAMPLED_ROWS)])
-    inside = codes[:, 1:][codes[:, 1:] == codes[:, :-1]]
-    _, counts = np.unique(inside, return_counts=True)
-    num_regions = np.count_nonzero(counts >= _LEAST_SHARE * codes.size)
-    has_few_values = bool(num_regions >= _LEAST_REGIONS) and len(np.unique(codes)) <= _MOST_VALUES
-    return has_few_values and inside.size > MIN_FLAT_SHARE * codes.size
 
 
 def is_dithered(pixels: np.ndarray) -> bool:

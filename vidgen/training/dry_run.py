@@ -31,7 +31,7 @@ def requirements(planned: Plan, prepared: Prepared) -> dict[str, Any]:
 def _time_of(prepared: Prepared, megabytes: int) -> dict[str, Any]:
     """How long a run would take; empty if its steps need more memory than is available."""
     free = available_megabytes()  # also for a GPU, since the network is built here
-    if free is not None and free < (2 if prepared.runtime.device.type == "cpu" else 1) * megabytes:
+    if free < (2 if prepared.runtime.device.type == "cpu" else 1) * megabytes:
         log.warning("the training needs about %d MB, but only %d are free, so its duration was not measured", megabytes, free)
         return {}
     with_values = replace(prepared, translator=build(prepared.settings, prepared.loaded, prepared.runtime))

@@ -14,8 +14,8 @@ from vidgen.errors import InputError
 from vidgen.media import images, paths
 from vidgen.media.frames import list_sources, open_source
 from vidgen.media.imaging.cuts import are_unrelated
+from vidgen.media.imaging.label_maps import is_label_map
 from vidgen.media.imaging.motion import fine_flow, inconsistency, stays_inside
-from vidgen.media.label_images import has_regions
 from vidgen.media.label_recognition import sample_frames
 from vidgen.media.sampling import spread_over
 from vidgen.training.data.sequences import Sequence as Clip
@@ -52,7 +52,7 @@ def holds_label_maps(place: Path) -> bool:
         frames = sample_frames(open_source(next(iter(images_in(clip)), clip), kind="labels"))
     except InputError:
         return False
-    return any(has_regions(frame.pixels) for frame in frames)
+    return any(is_label_map(frame.pixels) for frame in frames)
 
 
 def holds_ids(place: Path) -> bool:

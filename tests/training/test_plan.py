@@ -132,6 +132,15 @@ def test_a_run_learns_from_corrected_pairs_and_resumes_with_them():
 
 
 @pytest.mark.long
+def test_the_change_is_measured_on_the_corrected_pairs():
+    small = panning(12)
+    write_layout(Path("data"), {"input/{}.png": small[:9], "target/{}.png": small[3:].repeat(2, axis=1).repeat(2, axis=2)})
+    assert not survey("data").keeps_colors
+    vidgen.train("data", "run", sets=["train.sample_every_steps=0"], steps=1)
+    assert load_run_config(Path("run/config.yaml"), []).data.paired_video.varies_crops
+
+
+@pytest.mark.long
 def test_unrelated_pairs_are_refused_unless_the_user_vouches_for_them():
     write_layout(Path("data"), {"input/{}.png": OTHER, "target/{}.png": COLOR})
     with pytest.raises(InputError, match="do not match") as caught:

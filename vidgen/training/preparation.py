@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Generator, Iterable, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -33,7 +33,6 @@ from vidgen.training.data.reference_flow import CachedFlow, FlowFiles
 from vidgen.training.data.rendered_sources import Canvases
 from vidgen.training.data.sequences import Sequence as ClipSequence
 from vidgen.training.data.sequences import find_classes, find_sequences, find_table, validation_of, with_alignment
-from vidgen.training.data.settings import AlignedPart
 from vidgen.training.loop import Groups, LoopSettings
 from vidgen.training.plan import Plan
 from vidgen.training.recorder import sample_batches
@@ -41,7 +40,7 @@ from vidgen.training.resuming import check_same_classes
 from vidgen.training.run import Folder
 from vidgen.training.settings import FlowSettings, RunSettings
 from vidgen.training.survey.doubts import refuse_faults
-from vidgen.training.survey.pair_checks import check_pairs
+from vidgen.training.survey.pair_checks import Alignment, PairCheck, check_pairs
 from vidgen.training.timing import Pace, TimeLimit, measure
 from vidgen.types import Stage
 
@@ -63,6 +62,7 @@ class Prepared:
         doubts: what the check of paired video found and did about it, a line each.
     """
 
+    plan: Plan
     settings: RunSettings
     runtime: Runtime
     table: LabelTable | None
@@ -113,21 +113,28 @@ class Prepared:
         return measure(*parts, batches, seconds=seconds, limit=limit)
 
 
-def prepare(planned: Plan, folder: Folder, runtime: Runtime, *, dry_run: bool) -> Prepared:
-    """Say what was planned, check and correct the data of a new run, and build the model and its clips.
+def prepare(planned: Plan, folder: Folder, runtime: Runtime, *, dry_run: bool, replan: Callable[[Alignment], Plan]) -> Prepared:
+    """Check and correct the data of a new run, say what was planned, and build the model and its clips.
+
+    Args:
+        replan: gives the plan for corrected pairs. Misaligned ones show another change than the one to learn.
 
     Raises:
         VidgenError: the data or a pretrained network cannot be used; the message lists all such problems.
     """
     parallel.check_share(planned.settings.train.batch_size, planned.settings.train.micro_batch_size, parallel.world_size())
+    refuse_faults(planned.faults)
     with preflight.reporting_all(planned.settings):
         is_aligned_anew = planned.is_new and checks_pairs(planned.settings)
         settings, sequences, table = _open_data(planned.settings.with_data(alignment={}) if is_aligned_anew else planned.settings)
-        doubts: tuple[str, ...] = ()
+        found = check_pairs(sequences) if is_aligned_anew else PairCheck((), {})
+        doubts = tuple(refuse_faults(found.doubts))
+        if found.alignment:
+            planned = replan(found.alignment)
+            settings, sequences = planned.settings.with_data(alignment=found.alignment), with_alignment(sequences, found.alignment)
         if planned.is_new:
-            doubts, alignment = _announce_and_check(planned, sequences, table)
-            if alignment:
-                settings, sequences = settings.with_data(alignment=alignment), with_alignment(sequences, alignment)
+            preflight.check_label_table(settings, sequences, table)
+            _announce(planned, doubts)
         elif table and folder.has_checkpoint and getattr(settings.model, "num_labels", 0) not in (0, table.num_classes):
             check_same_classes(read_card(folder.path)[0].table, table, folder.path)
         size = _size_of(settings, sequences, table)
@@ -140,7 +147,7 @@ def prepare(planned: Plan, folder: Folder, runtime: Runtime, *, dry_run: bool) -
     stages = run.stages(settings, clips)
     clips.check(stages, translator.num_primer_frames)
     samples = _sample_clips(settings, clips, translator, is_new=planned.is_new, dry_run=dry_run)
-    return Prepared(settings, runtime, table, loaded, translator, flow, clips, stages, samples, doubts)
+    return Prepared(planned, settings, runtime, table, loaded, translator, flow, clips, stages, samples, doubts)
 
 
 def build(settings: RunSettings, loaded: pretrained.Loaded, runtime: Runtime) -> Translator[Any]:
@@ -165,28 +172,12 @@ def _size_of(settings: RunSettings, sequences: list[ClipSequence], table: LabelT
     return Clips(settings.data, sequences, table, seed=settings.train.seed, size_multiple=1, flow=None).size
 
 
-def _announce_and_check(
-    planned: Plan, sequences: Sequence[ClipSequence], table: LabelTable | None
-) -> tuple[tuple[str, ...], dict[str, tuple[AlignedPart, ...]]]:
-    """Log the plan and the doubts about its data. Return those about its pairs, and the alignment that corrects them.
-
-    Raises:
-        InputError, ConfigError: the data have a fault.
-    """
-    tell = log.log if parallel.rank() == 0 else lambda *_: None  # but every process needs the result
-    refuse_faults(planned.faults)
-    for reason in planned.reasons:
-        tell(logging.INFO, "%s", reason)
-    for warning in planned.warnings:
-        tell(logging.WARNING, "%s", warning)
-    preflight.check_label_table(planned.settings, sequences, table)
-    if not checks_pairs(planned.settings):
-        return (), {}
-    found = check_pairs(sequences)
-    doubts = tuple(refuse_faults(found.doubts))
-    for doubt in doubts:
-        tell(logging.WARNING, "%s", doubt)
-    return doubts, found.alignment
+def _announce(planned: Plan, doubts: Sequence[str]) -> None:
+    if parallel.rank() == 0:
+        for reason in planned.reasons:
+            log.info("%s", reason)
+        for warning in (*planned.warnings, *doubts):
+            log.warning("%s", warning)
 
 
 def _sample_clips(settings: RunSettings, clips: Clips, translator: Translator[Any], *, is_new: bool, dry_run: bool) -> Clips:

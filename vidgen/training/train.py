@@ -29,6 +29,7 @@ from vidgen.training.run import Folder
 from vidgen.training.settings import RunSettings
 from vidgen.training.survey import PhotosError, Survey, survey
 from vidgen.training.survey.doubts import refuse_faults
+from vidgen.training.survey.pair_checks import Alignment
 from vidgen.training.torchrun import result_in, run_under_torchrun
 
 _RUNS = Path("runs")
@@ -119,10 +120,15 @@ def train(
             replacing.recover(folder)
         return result_in(folder, requeue)
 
+    def replan(alignment: Alignment) -> Plan:
+        if not isinstance(subject, Survey):
+            return planned
+        return plan(subject.with_change_measured(alignment), request, _initial_model(request.initial_weights))
+
     runtime = Runtime.choose(device, planned.settings.train.precision, threads)
     with preparing_within(started, time_limit_seconds):
-        prepared = prepare(planned, folder, runtime, dry_run=dry_run)
-    return requirements(planned, prepared) if dry_run else execute(planned, prepared, folder, control)
+        prepared = prepare(planned, folder, runtime, dry_run=dry_run, replan=replan)
+    return requirements(prepared.plan, prepared) if dry_run else execute(prepared.plan, prepared, folder, control)
 
 
 def _subject_and_folder(

@@ -122,8 +122,10 @@ def examine_pair(source: Path, target: Path, _versions: str) -> Examination:
         InputError: they are no pair.
     """
     found = survey(source, target)
-    planned = plan(found, Request(has_time_limit=True))
-    return Examination(planned.reasons, (*planned.warnings, *refuse_faults(check_pairs(found.sequences).doubts)))
+    checked = check_pairs(found.sequences)
+    doubts = refuse_faults(checked.doubts)
+    planned = plan(found.with_change_measured(checked.alignment), Request(has_time_limit=True))
+    return Examination(planned.reasons, (*planned.warnings, *doubts))
 
 
 @functools.lru_cache(maxsize=2)

@@ -28,6 +28,8 @@ from vidgen.training.survey.scenes import LEAST_FIT, signature
 
 log = logging.getLogger(__name__)
 
+Alignment = dict[str, tuple[AlignedPart, ...]]
+
 _MOST_PAIRS, _MOST_PIXELS = 1500, 200_000_000
 """Up to so many pairs, with so many pixels in their targets, every pair is compared before a training."""
 _WINDOW_COST, _MOST_WINDOWS = 2 * WINDOW_FRAMES, 16
@@ -59,7 +61,7 @@ class PairCheck:
     """
 
     doubts: tuple[Doubt, ...]
-    alignment: dict[str, tuple[AlignedPart, ...]]
+    alignment: Alignment
 
 
 @dataclass(frozen=True)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -24,8 +24,8 @@ from vidgen.training.data import rendered_drives as rendered
 from vidgen.training.data.layouts import split_of
 from vidgen.training.data.paired_detail import differ_in_exposure, gains_by_reducing, have_same_colors
 from vidgen.training.data.sequences import Sequence as Clip
-from vidgen.training.data.sequences import find_sequences, validation_of
-from vidgen.training.data.settings import DataSettings, label_table
+from vidgen.training.data.sequences import find_sequences, validation_of, with_alignment
+from vidgen.training.data.settings import AlignedPart, DataSettings, label_table
 from vidgen.training.data.sizes import flow_size
 from vidgen.training.survey.clips import PhotosError, clips_at, table_written_for
 from vidgen.training.survey.contents import NUM_COMPARED, are_consecutive, can_be_tracked
@@ -80,6 +80,16 @@ class Survey:
     def is_paired(self) -> bool:
         """Whether it is paired video: images, and the same images as they should look."""
         return bool(self.data.condition.pictures)
+
+    def with_change_measured(self, alignment: Mapping[str, Sequence[AlignedPart]]) -> Survey:
+        """Return it with what its pairs tell about their change once they are aligned; see `data.alignment`."""
+        pairs = with_alignment(self.sequences, alignment)
+        return replace(
+            self,
+            is_change_coarse=_is_change_coarse(pairs),
+            keeps_colors=self.data.upscale > 1 and have_same_colors(_some_pairs(pairs, _NUM_REDUCED_PAIRS)),
+            is_exposure_uneven=not self.has_motion and differ_in_exposure(_some_pairs(pairs, _NUM_COMPARED_PAIRS)),
+        )
 
 
 def survey(where: str | Path, target: str | Path | None = None, upscale: int | None = None) -> Survey:
@@ -223,12 +233,7 @@ def _of_pairs(path: Path, data: DataSettings) -> Survey:
         if not _has_few_targets(data):
             raise
         raise InputError(str(error), hint="to learn from a few corrected frames of a clip: vidgen keyframes CLIP FRAMES") from error
-    found = Survey(path, data, sequences, are_consecutive(sequences), is_change_coarse=_is_change_coarse(sequences))
-    if data.upscale > 1:
-        found = replace(found, keeps_colors=have_same_colors(_some_pairs(sequences, _NUM_REDUCED_PAIRS)))
-    if not found.has_motion:
-        found = replace(found, is_exposure_uneven=differ_in_exposure(_some_pairs(sequences, _NUM_COMPARED_PAIRS)))
-    return found
+    return Survey(path, data, sequences, are_consecutive(sequences)).with_change_measured({})
 
 
 def _is_change_coarse(clips: Sequence[Clip]) -> bool:

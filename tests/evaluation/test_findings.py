@@ -71,7 +71,7 @@ def test_wrong_motion_is_located():
 def test_what_real_footage_does_is_no_finding(change):
     report = inspect(change(pan(20)))
     assert report.findings == []
-    assert answer(report)[0].startswith("Restless" if change is corrupt.fade else "Steady")  # so quick a fade lowers the score
+    assert answer(report)[0].startswith("Steady")
 
 
 def moving(motion, length: int = 16) -> list[np.ndarray]:

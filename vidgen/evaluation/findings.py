@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from functools import partial
 from typing import NamedTuple
 
@@ -18,6 +18,7 @@ from vidgen.evaluation.metrics.identity import IdentityTracker, patch_features
 from vidgen.evaluation.metrics.outlines import OutlineMeter
 from vidgen.evaluation.metrics.score import Score
 from vidgen.evaluation.metrics.temporal import Frames, Meter
+from vidgen.evaluation.metrics.transitions import TransitionFinder
 from vidgen.evaluation.objects.meter import ObjectMeter
 from vidgen.evaluation.options import Options
 from vidgen.evaluation.rates import SAME_RATE_RATIO
@@ -33,6 +34,9 @@ FLAT_SHARE = 0.9
 """Of the pixels of a label map, which equal their neighbor."""
 PLAIN_COLOR_LEVELS = 8.0
 """Of `Content.chroma_range`, from which a reference is in color, and no gray film with stains."""
+
+_Pixels = Mapping[str, np.ndarray]
+"""A frame of each input, by role."""
 
 
 class InspectedFields(NamedTuple):
@@ -68,11 +72,14 @@ class Finder(Meter):
         self._notes: list[str] = []
         self._outlines = OutlineMeter()
         self._num_frames = 0
+        # An edit is one only if the reference has it too.
+        self._edited_role = flow_from or "output"
+        self._transitions: TransitionFinder[tuple[_Pixels, float]] = TransitionFinder(None if flow_from else self._packaging)
 
-    def _begin(self, first: Frames) -> Inspector:
-        options, shape = self._options, first.pixels["output"].shape
+    def _begin(self, first: _Pixels) -> Inspector:
+        options, shape = self._options, first["output"].shape
         inspector = partial(Inspector, shape, packaging=self._packaging, formula=options.formula)
-        is_labels = options.source is not None and is_label_map(first.pixels["source"])
+        is_labels = options.source is not None and is_label_map(first["source"])
         where = options.label_maps
         if where is None and (is_labels or options.labels):
             where = options.source
@@ -93,38 +100,46 @@ class Finder(Meter):
 
     @property
     def cuts(self) -> list[int]:
-        """The frames at which the reference changes scene; without footage as a reference, those of the video itself."""
+        """After `finish`: the frames at which the reference changes scene; without such footage, those of the video itself."""
         inspector = self._reference or self._output
         return [] if inspector is None else inspector.cuts
 
     def add(self, frames: Frames) -> dict[str, float]:
-        """Inspect the next frame; returns no columns."""
-        self._output = self._output or self._begin(frames)
-        expected = self._labels.step(self._output, with_flow=self._reference is None) if self._labels else None
+        """Take the next frame; returns no columns."""
+        self._output = self._output or self._begin(frames.pixels)
         seconds = self._inputs.times[self._num_frames]
         self._num_frames += 1
+        for frame, is_transition in self._transitions.add((frames.pixels, seconds), frames.pixels[self._edited_role], seconds):
+            self._inspect(*frame, is_transition=is_transition)
+        return {}
+
+    def _inspect(self, pixels: _Pixels, seconds: float, *, is_transition: bool) -> None:
+        assert self._output is not None
+        expected = self._labels.step(self._output, with_flow=self._reference is None) if self._labels else None
         if self._reference is not None:
-            flow = detectors.trusted_flow(self._reference.add(frames.pixels[str(self._flow_from)], seconds=seconds))
+            theirs = self._reference.add(pixels[str(self._flow_from)], seconds=seconds, is_transition=is_transition)
+            flow = detectors.trusted_flow(theirs)
             expected = Expected(flow, np.full(flow.shape[:2], -1) if expected is None else expected.classes)
-        changes = self._output.add(frames.pixels["output"], expected, seconds)
+        changes = self._output.add(pixels["output"], expected, seconds, is_transition=is_transition)
         if self._slower is not None:
-            self._slower.add(frames.pixels["output"], seconds + 0.5 / self._rate)
+            self._slower.add(pixels["output"], seconds + 0.5 / self._rate, is_transition=is_transition)
         if self._labels is not None and self._reference is None and self._labels.classes is not None:
             self._outlines.add(self._labels.classes, self._output.tracker.flow, detectors.has_texture(changes))
         if self._objects is not None:
-            self._objects.add(frames.pixels["output"], *self._maps_of_objects(frames))
-        return {}
+            self._objects.add(pixels["output"], *self._maps_of_objects(pixels["output"].shape[:2]))
 
-    def _maps_of_objects(self, frames: Frames) -> tuple[np.ndarray | None, np.ndarray | None]:
+    def _maps_of_objects(self, size: tuple[int, ...]) -> tuple[np.ndarray | None, np.ndarray | None]:
         """The next instance map and its classes. Those of annotations come first, since they are what was drawn."""
         classes = None if self._labels is None else self._labels.whole
         if self._instances is None:
             return None, classes
-        instances, annotated = self._instances.step(frames.pixels["output"].shape[:2])
+        instances, annotated = self._instances.step(size)
         return instances, annotated if self._instances.names else classes
 
     def finish(self) -> InspectedFields:
         """The scores, the findings, and what they rest on."""
+        for frame, is_transition in self._transitions.finish():
+            self._inspect(*frame, is_transition=is_transition)
         output, notes = self._output, self._notes
         assert output is not None
         duration = self._inputs.times[self._num_frames]
@@ -201,10 +216,10 @@ class _SlowerCopy(NamedTuple):
     inspector: Inspector
     rate: float
 
-    def add(self, pixels: np.ndarray, seconds: float) -> None:
+    def add(self, pixels: np.ndarray, seconds: float, *, is_transition: bool) -> None:
         """Take a frame if one is due at this time."""
         if seconds >= len(self.inspector.times) / self.rate:
-            self.inspector.add(pixels)
+            self.inspector.add(pixels, is_transition=is_transition)
 
 
 def _consistency_features(options: Options) -> PatchFeatures | None:

@@ -21,6 +21,7 @@ from vidgen.evaluation.metrics.melting import MeltFinder
 from vidgen.evaluation.metrics.packaging import Packaging
 from vidgen.evaluation.metrics.score import Score
 from vidgen.evaluation.metrics.steadiness import SteadinessMeter
+from vidgen.evaluation.metrics.transitions import with_transitions
 from vidgen.evaluation.report import LATEST_FORMULA, MAX_UNJUDGED, Finding
 from vidgen.evaluation.scanning import scan
 from vidgen.evaluation.severity import SEVERE, graded
@@ -97,6 +98,8 @@ class Inspector:
         self._moved_pixels = 0.0
         self._frame = -1
         self._previous: Changes | None = None
+        self._transition_start: int | None = None
+        self._is_at_cut = False
         self._num_repeats = 0  # in a row, up to this frame
         self._num_joined = 0  # frames that an encoder has left out, since they equal the one before them
 
@@ -107,24 +110,32 @@ class Inspector:
 
     @property
     def is_at_cut(self) -> bool:
-        """Whether the last frame has begun another shot."""
-        return self.cuts[-1:] == [self._frame]
+        """Whether the last frame has begun another shot, or lies between two."""
+        return self._is_at_cut
 
     @property
     def is_at_repeat(self) -> bool:
         """Whether the last frame has repeated the one before it."""
         return self._num_repeats > 0
 
-    def add(self, pixels: np.ndarray, expected: Expected | None = None, seconds: float | None = None) -> Changes:
-        """Take the next frame, uint8 [H,W,3], which is shown from a time on."""
+    def add(
+        self, pixels: np.ndarray, expected: Expected | None = None, seconds: float | None = None, *, is_transition: bool = False
+    ) -> Changes:
+        """Take the next frame, uint8 [H,W,3], which is shown from a time on. Those of a fade or a dissolve are not judged."""
         pixels = remove_ordered_dither(self.packaging.crop(pixels))
         changes = self.tracker.step(pixels)
         self._advance(seconds)
         self.content.add(changes.color)
         self._blanks.add(self._frame, changes, self._previous)
-        self._add_step(changes, expected)
-        self._is_apart.append(self.is_at_cut or detectors.overlaps_little(changes))
+        self._is_at_cut = is_transition or self._transition_start is not None
+        if self._is_at_cut:
+            self._cross_transition(has_ended=not is_transition)
+        else:
+            self._add_step(changes, expected)
+        self._is_apart.append(not is_transition and (self.is_at_cut or detectors.overlaps_little(changes)))
         self._previous = changes
+        if is_transition:
+            return changes
         if self._consistency is not None:
             self._consistency.add(self._frame, self.times[-1], pixels, changes, self.tracker.flow)
         if self._melts is not None:  # cartoons and screens change on the spot by design
@@ -138,7 +149,8 @@ class Inspector:
         """The findings after the last frame, which is shown until a time; they are yet to be `graded`."""
         self._advance(seconds)
         self._end_repeats()
-        self._shots.finish(self._frame)
+        if self._transition_start is None:
+            self._shots.finish(self._frame)
         for frame, following in pairwise(self.cuts):
             if following - frame <= MAX_BROKEN_FRAMES:
                 self.faults.note("broken_frames", frame, 1)
@@ -233,6 +245,18 @@ class Inspector:
             if kind := self._kind_of_repeats(count):
                 self.faults.note(kind, self._frame - 1, count)
 
+    def _cross_transition(self, *, has_ended: bool) -> None:
+        """End the shot before a transition, or begin the one after it. The cut lies in the middle."""
+        if self._transition_start is None:
+            self._transition_start = self._frame
+            self._end_repeats()
+            self._shots.cut(self._frame)
+        elif has_ended:
+            if self._transition_start:
+                self.cuts.append((self._transition_start + self._frame) // 2)
+            self._transition_start = None
+            self._shots.begin(self._frame)
+
     def _add_step(self, changes: Changes, expected: Expected | None) -> None:
         """Take the step to the current frame as a repeat, a cut, or a part of the shot."""
         last = self._shots.last
@@ -251,6 +275,7 @@ class Inspector:
         if not is_cut or keeps_layout:
             self._meter.add(changes)
         if is_cut:
+            self._is_at_cut = True
             self.cuts.append(self._frame)
             self._shots.cut(self._frame)
         else:
@@ -287,9 +312,10 @@ def inspect_video(source: FrameSource) -> tuple[Score, list[Finding]]:
     """
     packaging, source = scan(source)
     inspector = Inspector(source.size, float(source.frame_rate), packaging=packaging)
+    frames = progress.follow(timed(source, source.frame_rate), f"inspecting {source.name}", source.num_frames)
     duration = 0.0
-    for start, end, frame in progress.follow(timed(source, source.frame_rate), f"inspecting {source.name}", source.num_frames):
-        inspector.add(frame.pixels, seconds=float(start))
+    for (start, end, frame), is_transition in with_transitions(frames, lambda each: (each[2].pixels, float(each[0])), packaging):
+        inspector.add(frame.pixels, seconds=float(start), is_transition=is_transition)
         duration = float(end)
     findings = inspector.finish(duration)
     steadiness = inspector.steadiness()

@@ -500,6 +500,7 @@ class _Evaluator:
                 look_ahead(inputs, begin, FRAMES_AHEAD), f"measuring {name_of(result)}", inputs.expected_frames
             )
             columns = temporal.columns_of(map(row_of, stream))
+            inspected = {} if finder is None else finder.finish()._asdict()
         cuts: list[int] = []
         if self.options.paper is None:
             cuts = temporal.find_cuts(columns)
@@ -520,7 +521,7 @@ class _Evaluator:
         remarks = [*_remarks(inputs, scores, blank), *(remark for meter in meters for remark in meter.remarks())]
         provenance = self._provenance(result, inputs=inputs, fidelity_size=fidelity.size)
         report = self._report(scores, reasons, provenance, cuts=cuts, columns=columns, remarks=remarks)
-        return report if finder is None else report.model_copy(update=finder.finish()._asdict())
+        return report.model_copy(update=inspected)
 
     def _meters(self, pool: Executor | None) -> tuple[list[temporal.Meter], Callable[[temporal.Frames], None]]:
         """The meters of a video, and a function that starts the slow work for a frame, whose results meters share."""

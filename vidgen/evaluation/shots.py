@@ -51,9 +51,10 @@ class ShotJudge:
         self.too_short: list[range] = []
         self._log = log
         self._names = names
-        self._begin(0)
+        self.begin(0)
 
-    def _begin(self, frame: int) -> None:
+    def begin(self, frame: int) -> None:
+        """Begin a shot at a frame."""
         self.start = frame
         self._steps: list[_Step] = []
         self._num_judged = 0  # the first of those steps, which are only kept as context
@@ -82,7 +83,7 @@ class ShotJudge:
                     self._log.note(kind, drifting, amount, peak=drifting)
         else:
             self.too_short.append(range(self.start, frame))
-        self._begin(frame)
+        self.begin(frame)
 
     def finish(self, num_frames: int) -> None:
         """Judge the end of the video."""

@@ -7,8 +7,10 @@ from typing import TypeVar
 
 import torch
 from torch import Tensor, nn
+from torch.nn import functional as F
 
 from vidgen.errors import CheckpointError
+from vidgen.models.networks import onednn
 
 Tensors = Mapping[str, Tensor]
 Module = TypeVar("Module", bound=nn.Module)
@@ -91,9 +93,21 @@ class _EncoderBlock(nn.Module):
         self.mlp = nn.Sequential(nn.Linear(width, hidden), nn.GELU(), nn.Identity(), nn.Linear(hidden, width))
 
     def forward(self, tokens: Tensor) -> Tensor:
-        inner = self.ln_1(tokens)
-        tokens = tokens + self.self_attention(inner, inner, inner, need_weights=False)[0]
-        return tokens + self.mlp(self.ln_2(tokens))
+        attention, (widen, activate, _, narrow) = self.self_attention, self.mlp
+        projected = _linear(self.ln_1(tokens), attention.in_proj_weight, attention.in_proj_bias)
+        queries, keys, values = projected.unflatten(-1, (3, attention.num_heads, -1)).permute(2, 0, 3, 1, 4)
+        attended = F.scaled_dot_product_attention(queries, keys, values).transpose(1, 2).flatten(2)
+        tokens = tokens + _linear(attended, attention.out_proj.weight, attention.out_proj.bias)
+        hidden = activate(_linear(self.ln_2(tokens), widen.weight, widen.bias))
+        return tokens + _linear(hidden, narrow.weight, narrow.bias)
+
+
+def _linear(values: Tensor, weight: Tensor, bias: Tensor) -> Tensor:
+    """`F.linear`, by oneDNN where that applies: on AMD's processors, it is twice as fast as MKL."""
+    is_plain = torch.is_inference_mode_enabled() and not torch.is_autocast_enabled("cpu")
+    if is_plain and values.is_cpu and values.dtype == torch.float32 and onednn.is_available():
+        return torch.ops.mkldnn._linear_pointwise(values, weight, bias, "none", [], "")
+    return F.linear(values, weight, bias)
 
 
 def encoder_blocks(tensors: Tensors, prefix: str, names: Mapping[str, str], what: str, *, eps: float) -> nn.Sequential:

@@ -8,13 +8,14 @@ from typing import NamedTuple
 
 import numpy as np
 
+from vidgen.evaluation.decay import drift_curve
 from vidgen.evaluation.inputs import Inputs
 from vidgen.evaluation.inspection import Inspector
 from vidgen.evaluation.kinds import KINDS, MELTING
 from vidgen.evaluation.maps import InstanceMaps, LabelMaps
 from vidgen.evaluation.metrics import detectors
-from vidgen.evaluation.metrics.consistency import PatchFeatures
-from vidgen.evaluation.metrics.identity import IdentityTracker, patch_features
+from vidgen.evaluation.metrics.consistency import PatchLayers
+from vidgen.evaluation.metrics.identity import IdentityTracker, patch_layers
 from vidgen.evaluation.metrics.outlines import OutlineMeter
 from vidgen.evaluation.metrics.score import Score
 from vidgen.evaluation.metrics.temporal import Frames, Meter
@@ -22,7 +23,7 @@ from vidgen.evaluation.metrics.transitions import TransitionFinder
 from vidgen.evaluation.objects.meter import ObjectMeter
 from vidgen.evaluation.options import Options
 from vidgen.evaluation.rates import SAME_RATE_RATIO
-from vidgen.evaluation.report import FORMULA_SETS, Finding, FollowedObject, Inspection
+from vidgen.evaluation.report import FORMULA_SETS, DriftCurve, Finding, FollowedObject, Inspection
 from vidgen.evaluation.severity import graded, is_low, needs_a_reason
 from vidgen.evaluation.shots import MIN_FRAMES, Expected
 from vidgen.media.imaging.areas import flat_share
@@ -46,6 +47,8 @@ class InspectedFields(NamedTuple):
     findings: list[Finding]
     inspection: Inspection
     consistency: float | None
+    drift: float | None
+    drift_curves: list[DriftCurve]
     motion: float
     objects: list[FollowedObject] | None
 
@@ -61,7 +64,7 @@ class Finder(Meter):
         self._inputs, self._options, self._flow_from = inputs, options, flow_from
         self._rate = float(inputs.playing_rate)
         self._identity = IdentityTracker(hub.load(hub.DINOV2), self._rate) if options.identity else None
-        self._features = _consistency_features(options)
+        self._layers = _dino_layers(options)
         self._instances = InstanceMaps(options, inputs) if options.has_instances else None
         self._packaging = inputs.find_packaging()
         self._output: Inspector | None = None
@@ -86,14 +89,14 @@ class Finder(Meter):
         self._labels = None if where is None else LabelMaps.open(where, options, self._inputs)
         is_labels |= self._labels is not None and where is options.source
         if self._flow_from == "target" or (self._flow_from and not is_labels):
-            self._reference = inspector(self._rate, features=self._features, scores_consistency=False)
+            self._reference = inspector(self._rate, layers=self._layers, finds_morphing=False)
         elif where is not None and (self._labels is None or self._labels.camera is None):
             self._notes.append("Motion was not compared: that needs footage, or label maps of a street in a known encoding.")
         if options.compare_fps and (self._inputs.measured_rate or 0) > SAME_RATE_RATIO * options.compare_fps:
             rate = float(options.compare_fps)
             self._slower = _SlowerCopy(inspector(rate), rate)
         names = () if self._labels is None else self._labels.names
-        output = inspector(self._rate, names, self._identity, features=self._features)
+        output = inspector(self._rate, names, self._identity, layers=self._layers)
         if self._instances or self._labels:
             self._objects = ObjectMeter(output, self._rate, (self._instances and self._instances.names) or names)
         return output
@@ -151,7 +154,7 @@ class Finder(Meter):
         objects, changes = (None, []) if self._objects is None else self._objects.finish()
         findings += changes
         steadiness, compared_rate = self._steadiness(output)
-        consistency = output.consistency()
+        consistency, drift = output.consistency(), output.drift()
         lost_color = steadiness.value is not None and self._has_lost_color(output)
         if lost_color:
             steadiness = Score.missing(f"it has lost the color of the {self._flow_from}")
@@ -169,7 +172,7 @@ class Finder(Meter):
             num_inspected=output.num_inspected,
             motion_from=self._flow_from if self._reference else "label maps" if has_camera else None,
             identity=self._identity is not None,
-            melting=self._features is not None,
+            melting=self._layers is not None,
             cuts=output.cuts,
             notes=notes,
             withheld=steadiness.reason,
@@ -184,9 +187,19 @@ class Finder(Meter):
             picture=output.packaging.corners,
             compared_rate=compared_rate,
             consistency_withheld=None if consistency is None else consistency.reason,
+            drift_withheld=None if drift is None else drift.reason,
             lacks_network=consistency is None and self._options.consistency is None,
         )
-        return InspectedFields(_points(steadiness), own, inspection, _points(consistency), round(output.motion(), 1), objects)
+        return InspectedFields(
+            steadiness=_points(steadiness),
+            findings=own,
+            inspection=inspection,
+            consistency=_points(consistency),
+            drift=_points(drift),
+            drift_curves=[drift_curve(shot, output.times) for shot in output.drifts],
+            motion=round(output.motion(), 1),
+            objects=objects,
+        )
 
     def _steadiness(self, output: Inspector) -> tuple[Score, float | None]:
         """Score the video, and tell at which lower rate it was scored too.
@@ -222,10 +235,10 @@ class _SlowerCopy(NamedTuple):
             self.inspector.add(pixels, is_transition=is_transition)
 
 
-def _consistency_features(options: Options) -> PatchFeatures | None:
+def _dino_layers(options: Options) -> PatchLayers | None:
     """Load DINOv2 if the consistency is asked for, or else if that takes no download."""
     if options.asks_for_consistency or (options.consistency is None and hub.is_downloaded(hub.DINOV2)):
-        return partial(patch_features, hub.load(hub.DINOV2))
+        return partial(patch_layers, hub.load(hub.DINOV2))
     return None
 
 

@@ -10,19 +10,21 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from vidgen.evaluation.content import MAX_BROKEN_FRAMES, Blanks, Content
+from vidgen.evaluation.decay import decay_finding
 from vidgen.evaluation.fault_log import FaultLog
 from vidgen.evaluation.melts import melt_findings
 from vidgen.evaluation.metrics import detectors
 from vidgen.evaluation.metrics.cells import WINDOW, averaged, length
 from vidgen.evaluation.metrics.changes import Changes, ChangeTracker
-from vidgen.evaluation.metrics.consistency import ConsistencyMeter, PatchFeatures, deliberate_cuts
+from vidgen.evaluation.metrics.consistency import ConsistencyMeter, PatchLayers, deliberate_cuts
 from vidgen.evaluation.metrics.dither import remove_ordered_dither
+from vidgen.evaluation.metrics.drift import MIN_SHOT_SECONDS, MIN_VIDEO_SECONDS, DriftMeter, ShotDrift
 from vidgen.evaluation.metrics.melting import MeltFinder
 from vidgen.evaluation.metrics.packaging import Packaging
 from vidgen.evaluation.metrics.score import Score
 from vidgen.evaluation.metrics.steadiness import SteadinessMeter
 from vidgen.evaluation.metrics.transitions import with_transitions
-from vidgen.evaluation.report import LATEST_FORMULA, MAX_UNJUDGED, Finding
+from vidgen.evaluation.report import LATEST_FORMULA, MAX_UNJUDGED, NOTHING_MOVES, TOO_SHORT_FOR_DRIFT, Finding
 from vidgen.evaluation.scanning import scan
 from vidgen.evaluation.severity import SEVERE, graded
 from vidgen.evaluation.shots import Expected, ShotJudge
@@ -53,14 +55,15 @@ class Inspector:
         rate: frames per second, for frames that come without a time.
         names: of the classes of `Expected`.
         packaging: what to leave out of each frame.
-        features: those of DINOv2, to measure the consistency and to find objects that melt.
-        scores_consistency: false to use them only for the latter.
+        layers: the features of DINOv2, to measure the consistency and the drift, and to find objects that melt.
+        finds_morphing: false for a reference, which excuses no change of identity.
         formula: a key of `report.FORMULA_SETS`.
 
     Attributes:
         cuts: frames at which a shot begins.
         times: seconds at which each frame begins; after `finish`, also the end of the last.
         faults: those so far; other meters may add theirs before `finish`.
+        drifts: after `finish`, that of each shot that is long enough.
         num_held_drawings: repeated frames of a cartoon.
     """
 
@@ -72,8 +75,8 @@ class Inspector:
         identity: IdentityTracker | None = None,
         *,
         packaging: Packaging | None = None,
-        features: PatchFeatures | None = None,
-        scores_consistency: bool = True,
+        layers: PatchLayers | None = None,
+        finds_morphing: bool = True,
         formula: int = LATEST_FORMULA,
     ) -> None:
         self._allows_for_motion = allows = formula >= FIRST_FORMULA_FOR_FAST_MOTION
@@ -83,6 +86,7 @@ class Inspector:
         self.times = array("d")
         self.content = Content()
         self.faults = FaultLog()
+        self.drifts: list[ShotDrift] = []
         self.num_held_drawings = 0
         self._rate = rate
         self._identity = identity
@@ -90,9 +94,12 @@ class Inspector:
         self._blanks = Blanks(self.faults)
         self._meter = SteadinessMeter(allows_for_motion=allows)
         self._consistency: ConsistencyMeter | None = None
-        self._melts = None if features is None else MeltFinder(features)
-        if features is not None and scores_consistency:
-            self._consistency = ConsistencyMeter(features, self.tracker.size, rate, self.tracker.covered, allows_for_motion=allows)
+        self._melts: MeltFinder | None = None
+        self._drift = DriftMeter()
+        self._finds_morphing = finds_morphing
+        if layers is not None:
+            self._melts = MeltFinder(lambda pixels, grid: layers(pixels, grid, [None])[0])
+            self._consistency = ConsistencyMeter(layers, self.tracker.size, rate, self.tracker.covered, allows_for_motion=allows)
         self._is_apart = array("b")  # for each frame: whether it has little in common with the one before it
         self._are_lost = array("b")  # for each step that is no repeat: whether the flow cannot follow it
         self._moved_pixels = 0.0
@@ -134,10 +141,14 @@ class Inspector:
             self._add_step(changes, expected)
         self._is_apart.append(not is_transition and (self.is_at_cut or detectors.overlaps_little(changes)))
         self._previous = changes
+        if self.is_at_cut:
+            self._drift.note_cut()
         if is_transition:
             return changes
         if self._consistency is not None:
-            self._consistency.add(self._frame, self.times[-1], pixels, changes, self.tracker.flow)
+            patches = self._consistency.add(self._frame, self.times[-1], pixels, changes, self.tracker.flow)
+            if patches is not None:
+                self._drift.add(self._frame, self.times[-1], patches)
         if self._melts is not None:  # cartoons and screens change on the spot by design
             is_judged = not (self._is_apart[-1] or self.is_at_repeat or detectors.is_drawing(changes))
             self._melts.add(self._frame, pixels, self.tracker.flow, is_judged=is_judged)
@@ -155,11 +166,14 @@ class Inspector:
             if following - frame <= MAX_BROKEN_FRAMES:
                 self.faults.note("broken_frames", frame, 1)
         self._blanks.finish(self._frame, self.cuts)
-        if self._consistency is not None:
+        if self._consistency is not None and self._finds_morphing:
             for morphing in self._consistency.morphings(deliberate_cuts(self.cuts, self.times)):
                 self._note_change("morphing", *morphing)
         melts = [] if self._melts is None else melt_findings(self._melts.finish(), self.times, self.packaging)
-        return [*self.faults.findings(self.times, self.packaging, self.unjudged()), *melts]
+        if self.times[-1] >= MIN_VIDEO_SECONDS:
+            self.drifts = self._drift.finish()
+        decays = [decay_finding(shot, self.times, self.packaging) for shot in self.drifts if shot.has_decayed]
+        return [*self.faults.findings(self.times, self.packaging, self.unjudged()), *melts, *decays]
 
     def unjudged(self) -> np.ndarray:
         """Find the frames around which most overlap too little to tell a fault from what was filmed; bool [T]."""
@@ -186,17 +200,27 @@ class Inspector:
         if not self.content.has_color:
             lost_share += COLORLESS_LOSS
         score = (slower or self)._meter.score(min(lost_share, 1))
-        return Score.missing("nothing moves") if score.value is not None and not self.content.moves else score
+        return Score.missing(NOTHING_MOVES) if score.value is not None and not self.content.moves else score
 
     def consistency(self) -> Score | None:
-        """After `finish`: the score of `vidgen.evaluation.metrics.consistency`, or why it is withheld; None without `features`."""
+        """After `finish`: the score of `vidgen.evaluation.metrics.consistency`, or why it is withheld; None without `layers`."""
         if self._consistency is None:
             return None
         if not self.content.moves:
-            return Score.missing("nothing moves")
+            return Score.missing(NOTHING_MOVES)
         if self._is_mostly_lost():
             return Score.missing(UNFOLLOWED)
         return self._consistency.score(deliberate_cuts(self.cuts, self.times), self._share_of(self.faults.num_stalled_frames()))
+
+    def drift(self) -> Score | None:
+        """After `finish`: the drift of the worst shot, or why there is none; None without `layers`."""
+        if self._consistency is None:
+            return None
+        if self.times[-1] < MIN_VIDEO_SECONDS:
+            return Score.missing(TOO_SHORT_FOR_DRIFT)
+        if not self.drifts:
+            return Score.missing(f"no shot moves for {MIN_SHOT_SECONDS:g} seconds" if self.content.moves else NOTHING_MOVES)
+        return Score(max(shot.late.drift for shot in self.drifts), len(self.drifts))
 
     def steadiness_cause(self) -> str:
         """Say what lowers the steadiness most, if there is one."""

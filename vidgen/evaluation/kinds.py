@@ -13,7 +13,7 @@ class FaultKind(NamedTuple):
     """A kind of fault.
 
     Attributes:
-        sentence: with {where}, {amount} and {frames}, or with {object} and {how}.
+        sentence: with {where}, {amount} and {frames}, or with {object} or {start}, and {how}.
         strength: of an amount: how much it spoils the place that has it, from 0 to 1.
         min_frames: that must have it. A state that is brief is chance, and one jump of the look is a lamp.
         remedy: the command that mends it.
@@ -62,6 +62,7 @@ _DRIFT = "the look drifts"
 _CHANGING_OBJECTS = "objects change"
 OBJECT_CHANGE = "object_change"
 MELTING = "melting"
+DRIFT = "drift"
 KINDS = {
     "brightness_flicker": FaultKind(
         "flicker", "Brightness flickers {where} by {amount:.1f} levels of 255", _LEVELS, _half_at(4), remedy="deflicker"
@@ -165,6 +166,9 @@ KINDS = {
     ),
     "color_drift": FaultKind(
         "color drift", "Color drifts over time by {amount:.0f} levels of 255", _LEVELS, _growing(16), apart=_DRIFT
+    ),
+    DRIFT: FaultKind(
+        "drift", "The picture decays from {start} on: {how}", "points of drift", _always(1), apart="it decays over time"
     ),
     "morphing": FaultKind(
         "morphing",

@@ -159,8 +159,8 @@ def evaluate(
         fail_on_findings: let `Report.enforce` fail if there is a finding, or if any part of the video cannot be checked. This
             downloads DINOv2 once, unless `consistency` is False, which turns off the checks that need it.
         fail_on_melting: the same, but objects that melt are the only findings that count.
-        consistency: whether to measure if things stay themselves, and to look for objects that melt. True downloads DINOv2
-            once, and so does a condition on it in `fail_if`. By default, it is on if DINOv2 is on this machine.
+        consistency: whether to measure the consistency and the drift, and to look for objects that melt. True downloads DINOv2
+            once, and so does a condition on them in `fail_if`. By default, it is on if DINOv2 is on this machine.
         compare_fps: measure the steadiness of a faster video at this frame rate too, and count the worse value. By default,
             it is the lowest rate among `result` and `compare`.
         instances: instance maps or masks of the result's frames, to check that each object keeps its look. Label maps alone do

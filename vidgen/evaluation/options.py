@@ -15,7 +15,7 @@ from vidgen.evaluation.metrics.segmentation import InputRange, Segmenter
 from vidgen.evaluation.networks import WeightsFile
 from vidgen.evaluation.protocols import Protocol, ProtocolName, find_protocol
 from vidgen.evaluation.rates import MIN_COMMON_RATE
-from vidgen.evaluation.report import CONSISTENCY, FORMULA_SETS, INSPECTED_SCORES, LATEST_FORMULA, Gate
+from vidgen.evaluation.report import DINO_SCORES, FORMULA_SETS, INSPECTED_SCORES, LATEST_FORMULA, Gate
 from vidgen.media.arrays import ArrayFormat, ValueRange
 
 DEFAULT_CACHE = Path("~/.cache/vidgen/flow")
@@ -80,8 +80,8 @@ class Options:
             raise ConfigError(f"`compare_fps`: expected {MIN_COMMON_RATE:g} to {MAX_FRAME_RATE} frames per second")
         if self.formula not in FORMULA_SETS:
             raise ConfigError(f"`formula` {self.formula!r}: expected {' or '.join(map(str, FORMULA_SETS))}")
-        if self.consistency is False and self._gates(CONSISTENCY):
-            raise ConfigError("`fail_if`: has a condition on the consistency, which is turned off")
+        if self.consistency is False and self._gates(*DINO_SCORES):
+            raise ConfigError("`fail_if`: has a condition on the consistency or the drift, which are turned off")
         if self.consistency is False and self.fail_on_melting:
             raise ConfigError("`fail_on_melting`: needs DINOv2, which is turned off with the consistency")
 
@@ -128,7 +128,7 @@ class Options:
     @property
     def asks_for_consistency(self) -> bool:
         """Whether the consistency is wanted even if DINOv2 must be downloaded."""
-        return (self.gates_findings or self._gates(CONSISTENCY)) if self.consistency is None else self.consistency
+        return (self.gates_findings or self._gates(*DINO_SCORES)) if self.consistency is None else self.consistency
 
     @property
     def gates_findings(self) -> bool:

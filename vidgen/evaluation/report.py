@@ -38,7 +38,7 @@ from pydantic import (
 )
 
 from vidgen.errors import ConfigError, InputError, PartialFailure, QualityGateError, printable
-from vidgen.evaluation.kinds import KINDS, Severity
+from vidgen.evaluation.kinds import DRIFT, KINDS, Severity
 from vidgen.evaluation.metrics.score import FIDELITY_SCORES, METRICS, NO_TEXTURE, RENAMED, Better, Score, base_of, metric_of
 from vidgen.media import paths
 from vidgen.media.tables import to_csv
@@ -49,8 +49,12 @@ SCHEMA_FILE = Path(__file__).with_name("scores.schema.json")
 MAX_FILE_BYTES = 1 << 29
 ROLES = ("output", "source", "target", "labels", "reference_set")
 STEADINESS, CONSISTENCY, MOTION = "steadiness", "consistency", "motion"
-INSPECTED_SCORES = (STEADINESS, CONSISTENCY, MOTION)
-FORMULA_SETS = {2: {STEADINESS: 2, CONSISTENCY: 1, MOTION: 1}, 3: {STEADINESS: 3, CONSISTENCY: 2, MOTION: 2}}
+INSPECTED_SCORES = (STEADINESS, CONSISTENCY, DRIFT, MOTION)
+DINO_SCORES = (CONSISTENCY, DRIFT)
+"""Those that need DINOv2."""
+NOTHING_MOVES = "nothing moves"
+TOO_SHORT_FOR_DRIFT = "it is shorter than five seconds"
+FORMULA_SETS = {2: {STEADINESS: 2, CONSISTENCY: 1, DRIFT: 1, MOTION: 1}, 3: {STEADINESS: 3, CONSISTENCY: 2, DRIFT: 1, MOTION: 2}}
 """By the option `formula`, the version of each score. Add a set for any change after which stored values no longer compare."""
 LATEST_FORMULA = max(FORMULA_SETS)
 FORMULAS = FORMULA_SETS[LATEST_FORMULA]
@@ -185,6 +189,7 @@ class Finding(_Part):
     )
     object_id: int | None = Field(default=None, description="of a changing object: its id in `objects`")
     colors: list[str] | None = Field(default=None, description="its old and its new color", min_length=2, max_length=2)
+    changes: list[str] | None = Field(default=None, description="of a drift: what changes, the largest change first", max_length=9)
     crops: list[Crop] | None = Field(default=None, description="views of it before and after the change", max_length=99)
 
     @property
@@ -209,6 +214,22 @@ class Finding(_Part):
     def heat_map(self) -> np.ndarray:
         """`heat` as float32 [h,w] in 0..1."""
         return np.array(list(zip(*self.heat, strict=False)), np.float32).T / MAX_HEAT
+
+
+class DriftCurve(_Part):
+    """How far the look of a shot has moved from its start. Times are seconds from the first frame of the video."""
+
+    start: NonNegativeFloat
+    end: NonNegativeFloat
+    drift: NonNegativeFloat = Field(description="the mean of the values in the last third of the shot")
+    times: list[NonNegativeFloat] = Field(min_length=1)
+    values: list[NonNegativeFloat] = Field(description="one for each time, of the three seconds before it")
+
+    @model_validator(mode="after")
+    def _check_lengths(self) -> DriftCurve:
+        if len(self.times) != len(self.values):
+            raise ValueError("there must be one value for each time")
+        return self
 
 
 class Inspection(_Part):
@@ -245,6 +266,7 @@ class Inspection(_Part):
         default=None, gt=0, description="a lower frame rate at which the steadiness was measured too; the worse value counts"
     )
     consistency_withheld: str | None = Field(default=None, description="why there is no consistency, although it was measured")
+    drift_withheld: str | None = Field(default=None, description="why there is no drift, although it was measured")
     lacks_network: bool = Field(default=False, description="whether the consistency was left out since DINOv2 was not downloaded")
 
 
@@ -348,6 +370,10 @@ class Report(_Part):
         le=100,
         description="whether things stay themselves, by DINOv2, 100 at best; null if withheld or not measured",
     )
+    drift: float | None = Field(
+        default=None, ge=0, description="decay of the worst shot, by DINOv2, 0 at best; null if withheld or not measured"
+    )
+    drift_curves: list[DriftCurve] = Field(default_factory=list, description="one for each shot that has a drift")
     motion: float | None = Field(
         default=None, ge=0, description="speed of the fastest 5 % of the picture, in percent of its shorter side per second"
     )
@@ -462,6 +488,8 @@ class Report(_Part):
             scores[MOTION] = entry(value=self.motion, unit="% of the shorter side per second", better="context")
         if self.consistency is not None or inspection.consistency_withheld:
             scores[CONSISTENCY] = entry(value=self.consistency, reason=inspection.consistency_withheld)
+        if self.drift is not None or inspection.drift_withheld:
+            scores[DRIFT] = entry(value=self.drift, reason=inspection.drift_withheld, unit="points", better="low")
         return self.metrics | scores
 
     def grouped_findings(self) -> list[list[Finding]]:
@@ -598,7 +626,7 @@ class Gate:
     def is_undecided(self, metrics: Mapping[str, MetricValue]) -> bool:
         """Tell whether the metric could not be computed, for a reason that says nothing against the video."""
         entry = metrics.get(self.key) or metrics.get(f"{self.key}@1")
-        if entry is None:
+        if entry is None or entry.reason == TOO_SHORT_FOR_DRIFT:
             return True
         is_withheld = self.key in INSPECTED_SCORES or entry.reason == NO_TEXTURE.format("output")
         return entry.value is None and not is_withheld

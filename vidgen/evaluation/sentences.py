@@ -7,7 +7,8 @@ from pathlib import Path
 import numpy as np
 
 from vidgen.errors import printable
-from vidgen.evaluation.kinds import KINDS, OBJECT_CHANGE
+from vidgen.evaluation.kinds import DRIFT, KINDS, OBJECT_CHANGE
+from vidgen.evaluation.metrics.drift import DECAYED, MIN_VIDEO_SECONDS
 from vidgen.evaluation.report import STEADINESS, Finding, Inspection, Report
 from vidgen.evaluation.severity import MODERATE, are_slight, counts_in_steadiness, is_low, is_noise
 from vidgen.evaluation.standings import Standings, short_names
@@ -56,6 +57,8 @@ def caveats(report: Report) -> list[str]:
     inspection = report.inspection
     if inspection is not None and not inspection.melting and report.is_judged:
         unchecked = "Objects were not checked for melting" if report.objects or inspection.identity else "Objects were not checked"
+        if (inspection.duration or 0) >= MIN_VIDEO_SECONDS:
+            unchecked += ", nor was slow decay"
         lines.append(unchecked + (", since DINOv2 has not been downloaded." if inspection.lacks_network else "."))
     return lines
 
@@ -78,6 +81,8 @@ def sentence(finding: Finding, num_others: int = 0) -> str:
     """What is wrong, where, how much and when; `num_others` like it are mentioned."""
     if finding.kind == OBJECT_CHANGE:
         return _object_sentence(finding, num_others)
+    if finding.kind == DRIFT:
+        return _drift_sentence(finding, num_others)
     what = finding.title
     num_frames = round(finding.amount) if finding.unit == "frames" else finding.num_frames  # one of a GIF stands for several
     if finding.kind in KINDS:  # a later version may have more
@@ -98,6 +103,14 @@ def _object_sentence(finding: Finding, num_others: int) -> str:
     return printable(f"{what} at {_time(finding.worst)} ({finding.severity}{others}).")
 
 
+def _drift_sentence(finding: Finding, num_others: int) -> str:
+    *others, last = finding.changes or ["its look changes"]
+    how = " and ".join(filter(None, [", ".join(others), last]))
+    again = f"; {_counted(num_others, 'more shot')}" if num_others else ""
+    what = KINDS[DRIFT].sentence.format(start=_time(finding.start), how=how)
+    return printable(f"{what} ({finding.severity}; worst at {_time(finding.worst)}{again}).")
+
+
 def _kept_looks(report: Report) -> list[str]:
     if report.objects is None or not report.is_judged:
         return []
@@ -116,6 +129,8 @@ def _conclusion(report: Report, inspection: Inspection) -> str:
         score += _score("Consistency", report.consistency, inspection.consistency_cause)
     elif inspection.consistency_withheld and report.steadiness is not None:
         score += f" No consistency score, since {inspection.consistency_withheld}."
+    if report.drift is not None:
+        score += f" Drift {report.drift:.0f}, where {DECAYED:.0f} or more is decay."
     if report.findings:
         return f"{_verdict_on_findings(report)}: {_counted(len(report.findings), 'finding')} in {length}.{score}"
     if not report.is_judged:
@@ -157,7 +172,9 @@ def _beyond_the_score(report: Report) -> list[str]:
     if report.steadiness is None or is_low(report.steadiness) or not titles:
         return []
     text = f"Steadiness rates flicker and stutter, and hardly counts the {' or the '.join(titles)}."
-    if report.consistency is not None and not is_low(report.consistency):
+    if report.consistency is not None and KINDS[DRIFT].title in titles:
+        text += " Consistency compares only frames that are close in time."
+    elif report.consistency is not None and not is_low(report.consistency):
         text += " Consistency rates how things keep their look, on average over the whole video."
     return [text]
 

@@ -3,14 +3,15 @@
     spoiled = share of the time * sqrt(share of the frame) * strength
 
 The root gives small things the weight that they have for the eye. The strength, 0 to 1, is that of `FaultKind`. Steadiness is on
-the same scale: a fault that it counts spoils no more than it has lost, and no fault is severe unless it is low.
+the same scale: a fault that it counts spoils no more than it has lost, and no fault is severe unless it is low. Only a drift
+is rated by its own score.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-from vidgen.evaluation.kinds import KINDS, Severity
+from vidgen.evaluation.kinds import DRIFT, KINDS, Severity
 from vidgen.evaluation.metrics.detectors.noise import NOISE_LEVELS
 from vidgen.evaluation.report import Finding
 
@@ -59,7 +60,8 @@ def graded(findings: Iterable[Finding], steadiness: float | None) -> list[Findin
         spoiled = finding.spoiled or 0.0
         if steadiness is not None and counts_in_steadiness(finding):
             spoiled = min(spoiled, round(1 - steadiness / 100, 4))
-        result.append(finding.model_copy(update={"spoiled": spoiled, "severity": severity_of(spoiled, steadiness)}))
+        severity = severity_of(spoiled, None if finding.kind == DRIFT else steadiness)
+        result.append(finding.model_copy(update={"spoiled": spoiled, "severity": severity}))
     return sorted(result, key=lambda each: -(each.spoiled or 0.0))
 
 

@@ -15,7 +15,7 @@ from vidgen.errors import ConfigError, InputError, MissingExtraError, install_hi
 from vidgen.evaluation.look import look_distance_of_moments, look_tokens
 from vidgen.evaluation.measure import evaluate
 from vidgen.evaluation.metrics.score import METRICS, base_of
-from vidgen.evaluation.report import CONSISTENCY, INSPECTED_SCORES, MetricValue
+from vidgen.evaluation.report import DINO_SCORES, INSPECTED_SCORES, MetricValue
 from vidgen.media.arrays import ArrayFormat, ValueRange
 
 try:
@@ -217,6 +217,6 @@ def _options_for(name: str) -> dict[str, Any]:
     """Return the keywords with which `evaluate` computes little more than this score."""
     options: dict[str, Any] = {"layout": "TCHW", "eval_height": None, "cache": None}
     if name in INSPECTED_SCORES:
-        return options | {"metrics": "frame_diff", "findings": True, "consistency": name == CONSISTENCY}
+        return options | {"metrics": "frame_diff", "findings": True, "consistency": name in DINO_SCORES}
     stride = name.partition("@")[2]
     return options | {"metrics": name, "strides": (int(stride) if stride.isdecimal() else 1,)}

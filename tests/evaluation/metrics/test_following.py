@@ -80,7 +80,7 @@ def test_the_earlier_formula_gives_its_earlier_scores(real_weights: None, tmp_pa
             sink.write(frame, number)
     assert main(["evaluate", str(video), "--formula", "2", "-o", str(tmp_path / "scores")]) == 0
     report = read_reports(tmp_path / "scores/chase.json")[None]
-    assert report.inspection.formulas == {"steadiness": 2, "consistency": 1, "motion": 1}
+    assert report.inspection.formulas == {"steadiness": 2, "consistency": 1, "drift": 1, "motion": 1}
     assert [report.steadiness, report.consistency, report.motion] == pytest.approx([92.1, 83.1, 163.8], rel=0.03)
 
 

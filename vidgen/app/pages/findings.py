@@ -1,4 +1,4 @@
-"""Images of findings: a timeline, heat maps on the worst frames, strips of changing objects, and a slice through time."""
+"""Images of findings: a timeline, heat maps on the worst frames, strips of changes, the drift, and a slice through time."""
 
 from __future__ import annotations
 
@@ -10,7 +10,8 @@ import cv2
 import numpy as np
 
 from vidgen.app.pages.players import even_size, fit
-from vidgen.app.pages.templates import image_uri
+from vidgen.app.pages.templates import data_uri, image_uri
+from vidgen.evaluation.kinds import DRIFT
 from vidgen.evaluation.report import Crop, Finding, Report
 from vidgen.evaluation.sentences import sentence
 from vidgen.media.frames import FrameSource
@@ -38,8 +39,9 @@ def draw(report: Report, video: FrameSource) -> dict[str, Any]:
     duration = (report.inspection and report.inspection.duration) or num_frames / step / rate
     shown = [(int(group[0].worst_frame * step), group[0]) for group in groups[:NUM_HEAT_MAPS]]
     across = _middle_column(groups[0][0]) if groups else 0.5
-    changes = [finding for finding in report.findings if finding.crops]
-    strips: list[tuple[Finding, list[dict[str, Any]]]] = [(finding, []) for finding in changes[:NUM_STRIPS]]
+    changes = [finding for finding in report.findings if finding.crops and finding.kind != DRIFT]
+    decays = [finding for finding in report.findings if finding.kind == DRIFT]
+    strips: list[tuple[Finding, list[dict[str, Any]]]] = [(each, []) for each in changes[:NUM_STRIPS] + decays[:NUM_STRIPS]]
     frames, columns = {}, []
     for index, frame in enumerate(progress.follow(islice(video, num_frames), "drawing findings", num_frames)):
         if index % math.ceil(num_frames / SLICE_WIDTH) == 0:
@@ -49,11 +51,13 @@ def draw(report: Report, video: FrameSource) -> dict[str, Any]:
         for finding, strip in strips:
             for crop in finding.crops or ():
                 if int(crop.frame * step) == index:
-                    uri = image_uri(cut_out(frame.pixels, crop))
-                    strip.append({"frame": index, "time": crop.time, "is_new": crop.frame >= finding.worst_frame, "uri": uri})
+                    is_new = crop.time > finding.start if finding.kind == DRIFT else crop.frame >= finding.worst_frame
+                    uri = image_uri(whole_view(frame.pixels) if finding.kind == DRIFT else cut_out(frame.pixels, crop))
+                    strip.append({"frame": index, "time": crop.time, "is_new": is_new, "uri": uri})
     return {
-        "strips": [{"sentence": sentence(finding), "crops": strip} for finding, strip in strips],
-        "num_more_changes": len(changes) - len(strips),
+        "strips": [{"sentence": sentence(finding), "crops": strip} for finding, strip in strips if finding.kind != DRIFT],
+        "num_more_changes": len(changes[NUM_STRIPS:]),
+        "decays": [{"sentence": sentence(finding), "crops": strip} for finding, strip in strips if finding.kind == DRIFT],
         "num_frames": num_frames,
         "lanes": {
             group[0].title: [
@@ -86,6 +90,20 @@ def with_heat(pixels: np.ndarray, finding: Finding) -> np.ndarray:
     heat = cv2.resize(cells, pixels.shape[1::-1], interpolation=cv2.INTER_CUBIC).clip(0, 1)[..., None]
     alpha = np.minimum(2 * heat, 0.55)
     return ((1 - alpha) * pixels + alpha * ([255, 220, 0] - heat * [0, 220, 0])).astype(np.uint8)
+
+
+def whole_view(pixels: np.ndarray) -> np.ndarray:
+    """A frame, uint8 [H,W,3], at the size at which it stands beside others."""
+    return fit(pixels, even_size((pixels.shape[0], pixels.shape[1]), HEIGHT))
+
+
+def drift_plot(report: Report, size_inches: tuple[float, float]) -> str | None:
+    """The data URI of the curve of the drift; None if there is none."""
+    if not report.drift_curves:
+        return None
+    from vidgen.app.pages.plots import drift_of_video  # importing Matplotlib takes a while
+
+    return data_uri(drift_of_video(report.drift_curves, size_inches), "image/png")
 
 
 def cut_out(pixels: np.ndarray, crop: Crop) -> np.ndarray:

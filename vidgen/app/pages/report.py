@@ -212,6 +212,7 @@ class _Measured:
             "name": item.name,
             "answer": [*lines, *remedy(item.report, Path(item.provenance.output).name)],
             "report": item.report,
+            "drift_plot": findings.drift_plot(item.report, (9, 2)),
         }
 
     def _ranking(self) -> list[dict[str, Any]]:

@@ -10,7 +10,7 @@ import numpy as np
 from fastapi import FastAPI, Response
 from pydantic import Field, NonNegativeInt
 
-from vidgen.app.pages.findings import cut_out
+from vidgen.app.pages.findings import cut_out, drift_plot, whole_view
 from vidgen.app.pages.templates import JPEG_QUALITY
 from vidgen.app.studio.edits import Document
 from vidgen.app.studio.jobs import Job
@@ -20,6 +20,7 @@ from vidgen.app.studio.results import option, run_command, shell_line
 from vidgen.app.studio.state import Studio
 from vidgen.errors import InputError
 from vidgen.evaluation import answer, evaluate
+from vidgen.evaluation.kinds import DRIFT
 from vidgen.evaluation.report import FORMULAS, Crop, Finding, Report, read_reports
 from vidgen.evaluation.sentences import caveats, sentence
 from vidgen.evaluation.standings import Standings
@@ -69,6 +70,13 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         pixels = studio.clip(reel.path, reel.kind, reader="thumbnails").frame(frame)
         crop = cut_out(pixels, Crop(frame=frame, time=0.0, box=[left, top, right, bottom]))
         return Response(encode_jpeg(crop, JPEG_QUALITY), media_type="image/jpeg")
+
+    @app.get("/api/projects/{name}/checks/{video}/frame")
+    def read_frame(name: str, video: str, frame: NonNegativeInt) -> Response:
+        """A whole frame, as the `crops` of a drift name it."""
+        reel = _footage(studio.projects.get(name), video)
+        pixels = studio.clip(reel.path, reel.kind, reader="thumbnails").frame(frame)
+        return Response(encode_jpeg(whole_view(pixels), JPEG_QUALITY), media_type="image/jpeg")
 
     @app.post("/api/projects/{name}/checks")
     def check(name: str, body: Videos) -> dict[str, Any]:
@@ -140,6 +148,7 @@ def _described(report: Report, reel: Reel, label_maps: Path | None) -> dict[str,
     return {
         "steadiness": report.steadiness,
         "conclusion": conclusion,
+        "drift_plot": drift_plot(report, (3.2, 1.6)) if any(finding.kind == DRIFT for finding in report.findings) else None,
         "notes": caveats(report) if report.findings else details,
         "findings": [_finding(finding) for finding in sorted(report.findings, key=lambda finding: finding.start)],
         "command": shell_line(["evaluate", reel.path, *(option("source", label_maps) if label_maps else ())]),

@@ -22,6 +22,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
+from vidgen.evaluation.metrics import drift
 from vidgen.evaluation.metrics.changes import CELL, REPEAT_LEVELS, Changes
 from vidgen.evaluation.metrics.following import MOTION_DISCOUNT, followed, haste
 from vidgen.evaluation.metrics.score import Score
@@ -30,6 +31,7 @@ from vidgen.media.imaging.motion import resized_flow, stays_inside, warp
 INTERVAL_SECONDS = 0.3
 NUM_PATCHES = 100
 """With this interval, they cost about as much as the rest of an evaluation."""
+PATCH_PIXELS = 14
 SEARCH_PATCHES = 1.5
 """By which the flow may miss."""
 HALF = 0.16
@@ -51,6 +53,8 @@ _EARLY_FRAMES = 0.45
 
 PatchFeatures = Callable[[np.ndarray, tuple[int, int]], np.ndarray]
 """An image, uint8 [H,W,3], and the (rows, columns) of its patches -> features of length 1, [rows * columns, C]."""
+PatchLayers = Callable[[np.ndarray, tuple[int, int], Sequence[int | None]], list[np.ndarray]]
+"""The same after each of several numbers of blocks, where None stands for all."""
 
 
 class Morphing(NamedTuple):
@@ -94,13 +98,13 @@ class ConsistencyMeter:
     """
 
     def __init__(
-        self, features: PatchFeatures, size: tuple[int, int], rate: float, covered: np.ndarray, *, allows_for_motion: bool = True
+        self, layers: PatchLayers, size: tuple[int, int], rate: float, covered: np.ndarray, *, allows_for_motion: bool = True
     ) -> None:
         self._discount = MOTION_DISCOUNT if allows_for_motion else 0.0
         self._half = HALF if allows_for_motion else UNDISCOUNTED_HALF
         columns, rows = (round(side * (NUM_PATCHES / (size[0] * size[1])) ** 0.5) for side in size)
         self._grid = rows, columns
-        self._features = features
+        self._layers = layers
         self._uncovered = cv2.resize((~covered).astype(np.float32), (columns, rows), interpolation=cv2.INTER_AREA)
         self._slack_seconds = _EARLY_FRAMES / rate
         self._due_seconds = 0.0
@@ -110,8 +114,8 @@ class ConsistencyMeter:
         self._intervals: list[_Interval] = []
         self._morphings: list[Morphing] = []
 
-    def add(self, index: int, seconds: float, pixels: np.ndarray, changes: Changes, flow: np.ndarray) -> None:
-        """Take the next frame, uint8 [H,W,3], with its flow into the one before it."""
+    def add(self, index: int, seconds: float, pixels: np.ndarray, changes: Changes, flow: np.ndarray) -> drift.Patches | None:
+        """Take the next frame, uint8 [H,W,3], with its flow into the one before it. Returns its patches if it is compared."""
         last, self._last_step = self._last_step or changes, changes
         explained = np.maximum(np.sqrt(followed(changes.match, changes.strain)), haste(last, changes, last))
         for key in self._keys:
@@ -119,18 +123,21 @@ class ConsistencyMeter:
             key.explained = np.minimum(warp(key.explained, changes.flow / CELL), explained)
         self._changed_levels += float(changes.difference.max())
         if seconds + self._slack_seconds < self._due_seconds:
-            return
+            return None
         self._due_seconds = max(self._due_seconds + INTERVAL_SECONDS, seconds + INTERVAL_SECONDS / 2)
         if self._keys and self._changed_levels < REPEAT_LEVELS:
-            return
+            return None
         self._changed_levels = 0.0
         structure = changes.coarse / (changes.coarse + STRUCTURE_LEVELS)
         weights = cv2.resize(structure, self._grid[::-1], interpolation=cv2.INTER_AREA)
-        now = _KeyFrame(index, self._features(pixels, self._grid), weights, np.zeros_like(flow), np.ones_like(structure))
+        small = cv2.resize(pixels, [PATCH_PIXELS * side for side in self._grid[::-1]], interpolation=cv2.INTER_AREA)
+        early, features = self._layers(small, self._grid, [drift.NUM_BLOCKS, None])
+        now = _KeyFrame(index, features, weights, np.zeros_like(flow), np.ones_like(structure))
         if self._keys:
             self._measure_interval(self._keys[-1], now)
             self._find_morphing(self._keys[0], now)
         self._keys.append(now)
+        return drift.Patches.of(small, early, features, self._uncovered)
 
     def score(self, edits: Sequence[int], stalled_share: float) -> Score:
         """Give the consistency, or the reason why there is none; `edits` are those of `deliberate_cuts`."""

@@ -7,6 +7,7 @@ subject has changed where something is gone from the whole frame, and something 
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Sequence
 from typing import NamedTuple
 
 import cv2
@@ -25,11 +26,19 @@ DISTANCE = 0.45
 """Cosine distance to the most similar patch, averaged over 3x3 patches; a new pose stays below."""
 
 
-@torch.inference_mode()
 def patch_features(network: Dinov2Features, pixels: np.ndarray, grid: tuple[int, int]) -> np.ndarray:
     """Describe each of the (rows, columns) patches of an image, uint8 [H,W,3], by a vector of length 1: [rows * columns, C]."""
+    return patch_layers(network, pixels, grid, [None])[0]
+
+
+@torch.inference_mode()
+def patch_layers(
+    network: Dinov2Features, pixels: np.ndarray, grid: tuple[int, int], depths: Sequence[int | None]
+) -> list[np.ndarray]:
+    """Compute `patch_features` after each of several numbers of blocks; None stands for all."""
     small = cv2.resize(pixels, (grid[1] * network.patch, grid[0] * network.patch), interpolation=cv2.INTER_AREA)
-    return F.normalize(network(to_tensor(small)[None])[0].flatten(1), dim=0).T.numpy()
+    encoded = network.encode_after(to_tensor(small)[None], depths)
+    return [F.normalize(patches[0].flatten(1).T, dim=1).contiguous().numpy() for _, patches in encoded]
 
 
 @torch.inference_mode()

@@ -21,7 +21,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from vidgen.evaluation.metrics.consistency import PatchFeatures
+from vidgen.evaluation.metrics.consistency import PATCH_PIXELS, PatchFeatures
 from vidgen.evaluation.metrics.detectors.cues import MAX_SPEED
 from vidgen.evaluation.metrics.transients import distances_nearby
 from vidgen.media.imaging.motion import warp
@@ -45,7 +45,7 @@ SWAP_LEVELS, SWAP_RATIO = 50.0, 10.0
 """A place with this much unexplained color, and so many times that of the steps before and after, was swapped at once."""
 CROP_PATCHES = 8
 MIN_CROP_PIXELS = 72
-_CROP_SIZE = (14 * CROP_PATCHES,) * 2
+_CROP_SIZE = (PATCH_PIXELS * CROP_PATCHES,) * 2
 """At which DINOv2 sees a crop."""
 BLOCK_STEPS = 30
 STEPS_PER_LOOK = 4

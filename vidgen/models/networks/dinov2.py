@@ -6,6 +6,8 @@ Source: Oquab et al., "DINOv2: Learning Robust Visual Features without Supervisi
 from __future__ import annotations
 
 import math
+from collections.abc import Sequence
+from itertools import pairwise
 
 import torch
 from torch import Tensor, nn
@@ -51,7 +53,6 @@ class Dinov2Features(nn.Module):
             self._blocks = encoder_blocks(_folded(tensors), _LAYERS, _NAMES, _NAME, eps=1e-6)
         except KeyError as error:
             raise CheckpointError(f"these are not the weights of {_NAME}: {error.args[0]} is missing") from error
-        self._blocks.train()  # there is no dropout; in eval mode, attention takes a path that is slower on a CPU
         self.channels, self.patch = self._patches.out_channels, self._patches.stride[0]
         self._norm = fill(nn.LayerNorm(self.channels, eps=1e-6), tensors, _NAME, prefix="layernorm.")
 
@@ -62,12 +63,21 @@ class Dinov2Features(nn.Module):
 
     def encode(self, images: Tensor, num_blocks: int | None = None) -> tuple[Tensor, Tensor]:
         """Both the class token, [1,channels], and the features of the patches, on the device of the images."""
+        ((token, patches),) = self.encode_after(images, [num_blocks])
+        return token, patches
+
+    def encode_after(self, images: Tensor, depths: Sequence[int | None]) -> list[tuple[Tensor, Tensor]]:
+        """`encode` for several rising numbers of blocks, in one pass."""
         cells = self._patches(normalized((images.to(self._token.device) + 1) / 2, IMAGENET_MEAN, IMAGENET_DEVIATION))
         side, size = math.isqrt(self._positions.shape[1] - 1), cells.shape[-2:]
         cells = cells + F.interpolate(self._positions[:, 1:].mT.unflatten(2, (side, side)), size, mode="bicubic")
         tokens = torch.cat([self._token + self._positions[:, :1], cells.flatten(2).mT], dim=1)
-        features: Tensor = self._norm(self._blocks[:num_blocks](tokens)).to(images.device)
-        return features[:, 0], features[:, 1:].mT.unflatten(2, size)
+        encoded = []
+        for start, stop in pairwise([0, *depths]):
+            tokens = self._blocks[start:stop](tokens)
+            features = self._norm(tokens).to(images.device)
+            encoded.append((features[:, 0], features[:, 1:].mT.unflatten(2, size)))
+        return encoded
 
 
 def _folded(tensors: Tensors) -> Tensors:

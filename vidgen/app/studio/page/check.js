@@ -36,10 +36,17 @@ function strip({ crops }) {
   return crops.length ? [make("span", { className: "crops" }, ...crops.map(image))] : [];
 }
 
+// The first frame of a shot that decays beside later ones, and the curve.
+function decay({ crops }, plot) {
+  const image = ({ frame }) => make("img", { src: route(`checks/${chosen.id}/frame?frame=${frame}`), alt: `Frame ${frame}`, loading: "lazy" });
+  return [make("span", { className: "crops whole" }, ...crops.map(image)), make("img", { className: "plot", src: plot, alt: "The drift over time" })];
+}
+
 function showFindings() {
-  const { findings = [], notes = [] } = checkOf(chosen.id) ?? {};
+  const { findings = [], notes = [], drift_plot: plot } = checkOf(chosen.id) ?? {};
   const entry = (finding) => {
-    const text = make("span", {}, capitalized(finding.title), make("p", {}, finding.sentence), ...strip(finding));
+    const pictures = finding.kind === "drift" ? decay(finding, plot) : strip(finding);
+    const text = make("span", {}, capitalized(finding.title), make("p", {}, finding.sentence), ...pictures);
     return make("button", { ariaPressed: finding === spotted, onclick: () => spot(finding) }, make("i", { className: finding.severity }), text);
   };
   $("findings").replaceChildren(...findings.map(entry));
@@ -54,7 +61,7 @@ function showScore() {
   $("score").replaceChildren(...(found?.steadiness == null ? [] : [...before, score, "of 100"]));
   $("conclusion").textContent = found?.conclusion.replace(/ Steadiness \d+ of 100\./, "") ?? "";
   $("measure").hidden = Boolean(found);
-  const mayHelp = found?.findings.some(({ crops }) => !crops.length); // deflickering mends no object
+  const mayHelp = found?.findings.some(({ crops }) => !crops.length); // deflickering mends neither objects nor decay
   $("fix").hidden = !mayHelp || (chosen.kind === "steadied" && !found.findings.some(({ remedy }) => remedy));
   const isRanked = state.project.videos.length > 0 && checks.ranking;
   if (!chosen.file) showCommand(isRanked ? checks.ranking.command : found?.command);

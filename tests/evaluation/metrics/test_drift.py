@@ -1,0 +1,115 @@
+"""The decay of long video. Only tests with `real_weights` have DINOv2."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import cv2
+import numpy as np
+import pytest
+import skimage.data
+
+from tests.evaluation.metrics.test_packaging import saved
+from tests.evaluation.test_findings import PHOTO, inspect, pan
+from vidgen.app.cli import main
+from vidgen.errors import PartialFailure
+from vidgen.evaluation import answer
+from vidgen.evaluation.metrics.drift import DECAYED, Change, DriftMeter, Patches, ShotDrift, change_between
+
+NUM_PATCHES = 40
+
+
+def patches(scene: int = 0, shift: float = 0.0, tint: float = 0.0) -> Patches:
+    """Unrelated features for each scene, all moved in one direction."""
+    features = np.random.default_rng(scene).normal(size=(NUM_PATCHES, 200))
+    features /= np.linalg.norm(features, axis=1, keepdims=True)
+    colors = np.column_stack([np.linspace(20, 80, NUM_PATCHES), np.full((NUM_PATCHES, 2), (10 + tint, 0))])
+    return Patches(features + shift * np.eye(200)[0], features, colors, np.ones(NUM_PATCHES), np.ones(NUM_PATCHES))
+
+
+def drifts_of(frames: list[Patches | None], rate: float = 3, cuts: tuple[int, ...] = ()) -> list[ShotDrift]:
+    meter = DriftMeter()
+    for index, frame in enumerate(frames):
+        if index in cuts:
+            meter.note_cut()
+        if frame is not None:
+            meter.add(index, index / rate, frame)
+    return meter.finish()
+
+
+def test_a_common_shift_counts_in_full_but_new_places_and_new_things_do_not() -> None:
+    assert change_between(patches(), patches(shift=0.2)).drift == pytest.approx(20)
+    assert change_between(patches(), patches(tint=20)).drift == pytest.approx(5)
+    moved = Patches(*(values[::-1] for values in patches()))
+    assert change_between(patches(), Patches.joined([patches(scene=1), moved])).drift == pytest.approx(0)
+
+
+def test_each_shot_is_compared_with_its_own_start_but_a_jump_within_a_scene_begins_none() -> None:
+    sound, decaying = drifts_of([patches()] * 15 + [patches(1, shift=0.3 * (step > 5)) for step in range(30)], cuts=(15, 21))
+    assert (sound.first, sound.last, sound.has_decayed) == (0, 14, False)
+    assert (decaying.first, decaying.has_decayed) == (15, True)
+    assert decaying.late.drift == pytest.approx(30)
+
+
+def test_a_stretch_that_is_frozen_counts_for_its_time() -> None:
+    (shot,) = drifts_of([patches()] * 15 + [None] * 40 + [patches(shift=0.2)])
+    assert shot.late.drift == pytest.approx(20)
+
+
+def test_changes_are_named_by_their_size_and_there_is_always_one() -> None:
+    assert Change(20, color=8, chroma=7, contrast=0.02, detail=-0.7, subject=0.1).in_words() == ["detail melts", "colors saturate"]
+    assert Change(20, color=1, chroma=0, contrast=-0.1, detail=0, subject=0.1).in_words() == ["contrast falls"]
+
+
+def swaying(seconds: float, rate: int, decay_from: float = np.inf, photo: np.ndarray = PHOTO) -> np.ndarray:
+    """A camera that sways before a photo, which from some time on saturates and blurs."""
+    frames = []
+    for time in np.arange(0, seconds, 1 / rate):
+        left, decay = round(30 + 25 * np.sin(time)), np.clip((time - decay_from) / 2, 0, 1)
+        frame = cv2.GaussianBlur(photo[40:216, left : left + 320], (0, 0), 0.01 + 4 * decay).astype(float)
+        gray = frame.mean(axis=2, keepdims=True)
+        frames.append(np.rint(gray + (1 + 1.5 * decay) * (frame - gray)).clip(0, 255).astype(np.uint8))
+    return np.stack(frames)
+
+
+@pytest.mark.long
+def test_decay_is_found_dated_named_and_shown(real_weights, tmp_path: Path) -> None:
+    report = inspect(saved(tmp_path / "decay.mp4", swaying(10, 4, decay_from=3), 4), fail_if=["drift>16"])
+    (finding,) = (each for each in report.findings if each.kind == "drift")
+    assert finding.level
+    assert 3 <= finding.start <= 6
+    assert {"colors saturate", "detail melts"} <= set(finding.changes)
+    assert "it decays over time" in answer(report)[0]
+    assert report.faults == [f"drift is {report.drift:g}, which is > 16"]
+    (curve,) = report.drift_curves
+    assert curve.values[0] < DECAYED / 2 < DECAYED < curve.values[-1]
+    report.save(tmp_path / "scores.json")
+    assert main(["report", str(tmp_path / "scores.json"), "-o", str(tmp_path / "page.html")]) == 0
+    page = (tmp_path / "page.html").read_text(encoding="utf-8")
+    assert [page.count(text) for text in ("The first frame of the shot", "A later frame", "The drift over time")] == [1, 5, 1]
+
+    larger = [cv2.resize(frame, None, fx=1.5, fy=1.5) for frame in swaying(10, 8, decay_from=3)]
+    assert inspect(larger, assumed_fps=8).drift == pytest.approx(report.drift, rel=0.1)
+
+
+@pytest.mark.long
+def test_two_sound_shots_do_not_drift_and_a_source_excuses_its_own_decay(real_weights) -> None:
+    report = inspect(np.concatenate([swaying(3, 4), swaying(3, 4, photo=skimage.data.coffee())]), assumed_fps=4)
+    assert [curve.start for curve in report.drift_curves] == [0, 3]
+    assert report.drift < DECAYED / 2
+    decaying = swaying(7, 3, decay_from=1)
+    report = inspect(decaying, source=decaying, assumed_fps=3)
+    assert report.drift > DECAYED
+    assert "drift" not in [finding.kind for finding in report.findings]
+
+
+@pytest.mark.long
+def test_a_short_video_has_no_drift_and_passes_no_gate_on_it(real_weights) -> None:
+    report = inspect(pan(8), fail_if=["drift>15"])
+    assert report.to_dict()["drift"] is None
+    with pytest.raises(PartialFailure, match="shorter than five seconds"):
+        report.enforce()
+
+
+def test_a_long_video_is_not_called_sound_without_saying_that_decay_was_not_checked() -> None:
+    assert "nor was slow decay" in answer(inspect(pan(10), assumed_fps=2))[-1]

@@ -10,6 +10,7 @@ import pytest
 
 from tests.evaluation import test_findings
 from tests.evaluation.test_measure import pan, save
+from vidgen.app.cli import main
 from vidgen.errors import InputError, PartialFailure, VidgenError
 from vidgen.evaluation import evaluate, rank_videos, read_reports
 from vidgen.models.weights import hub, lite0
@@ -55,11 +56,12 @@ def test_a_ranking_and_a_stored_report_list_an_unchecked_condition_and_exit_with
             result.enforce()
 
 
-def test_the_gate_for_findings_is_refused_without_its_network_unless_those_checks_are_turned_off() -> None:
+def test_the_gate_for_findings_is_refused_without_its_network_unless_that_is_turned_off(tmp_path: Path, capsys) -> None:
     frames = test_findings.pan(8)
-    with pytest.raises(hub.OfflineError, match="`fail_on_findings`: needs DINOv2") as caught:
+    with pytest.raises(hub.OfflineError, match="`fail_on_findings`: needs DINOv2"):
         test_findings.inspect(frames, fail_on_findings=True)
-    assert "--no-consistency" in str(caught.value.hint)
+    assert main(["evaluate", str(save(tmp_path / "clip", list(frames))), "--fail-on-findings"]) == 1
+    assert "with --no-consistency" in capsys.readouterr().err
     assert test_findings.inspect(frames, fail_on_findings=True, consistency=False).faults == []
 
 

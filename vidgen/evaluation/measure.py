@@ -225,8 +225,7 @@ def _fetch_network_of_gate() -> None:
     try:
         hub.fetch(hub.DINOV2)
     except hub.OfflineError as error:
-        hint = f"{error.hint}; or leave out the checks that need it, with --no-consistency or consistency=False"
-        raise hub.OfflineError(f"`fail_on_findings`: needs DINOv2 to check objects, but {error}", hint=hint) from error
+        raise hub.OfflineError(f"`fail_on_findings`: needs DINOv2 to check objects, but {error}", hint=error.hint) from error
 
 
 def _num_frames(report: Report) -> int:

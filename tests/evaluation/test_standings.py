@@ -10,9 +10,9 @@ import pytest
 
 from tests.media_clips import smooth_frames, write_clip
 from vidgen.app import cli
+from vidgen.evaluation import compare_models, rank_videos
 from vidgen.evaluation.pairing import pair_names
 from vidgen.evaluation.report import read_reports
-from vidgen.evaluation.standings import compare_models, rank_videos
 
 
 @pytest.fixture(autouse=True)

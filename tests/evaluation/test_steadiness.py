@@ -15,7 +15,9 @@ from tests.evaluation.test_measure import save_video
 from tools.benchmarks import corrupt
 from vidgen.app.cli import main
 from vidgen.evaluation import Report, answer, rank_videos, read_reports
-from vidgen.evaluation.standings import MIN_DIFFERENCE, ModelComparison, Standings, short_names, student_quantile
+from vidgen.evaluation.intervals import student_quantile
+from vidgen.evaluation.model_comparison import ModelComparison
+from vidgen.evaluation.standings import MIN_DIFFERENCE, Standings, short_names
 
 
 def score(frames: np.ndarray, **options) -> float:

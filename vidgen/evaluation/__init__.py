@@ -7,16 +7,17 @@ from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from vidgen.evaluation.measure import evaluate
+    from vidgen.evaluation.model_comparison import compare_models
     from vidgen.evaluation.report import Report, read_reports
     from vidgen.evaluation.sentences import answer
-    from vidgen.evaluation.standings import compare_models, rank_videos
+    from vidgen.evaluation.standings import rank_videos
 
 __all__ = ["Report", "answer", "compare_models", "evaluate", "rank_videos", "read_reports"]
 
 _HOMES = {
     "Report": "report",
     "answer": "sentences",
-    "compare_models": "standings",
+    "compare_models": "model_comparison",
     "rank_videos": "standings",
     "evaluate": "measure",
     "read_reports": "report",

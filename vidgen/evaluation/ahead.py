@@ -2,23 +2,28 @@
 
 from __future__ import annotations
 
+import threading
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator
-from concurrent.futures import Executor, Future, ThreadPoolExecutor
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from concurrent.futures import CancelledError, Executor, Future, ThreadPoolExecutor
 from contextlib import contextmanager
+from contextvars import copy_context
+from functools import partial
 from typing import Any, Generic, TypeVar
 
 import cv2
 import torch
 from torch import Tensor
 
+from vidgen.system import blas, progress
+
 T = TypeVar("T")
 R = TypeVar("R")
 
 
 @contextmanager
-def workers() -> Iterator[Executor | None]:
-    """As many threads as torch uses, each of which computes alone; None for one thread.
+def workers(most: int | None = None) -> Iterator[Executor | None]:
+    """As many threads as torch uses, or at `most` so many, each of which computes alone; None for one thread.
 
     Whole frames in parallel do not wait for each other, and every score is the sum of the same numbers in the same order,
     however many threads there are.
@@ -26,14 +31,44 @@ def workers() -> Iterator[Executor | None]:
     num_threads, num_threads_of_opencv = torch.get_num_threads(), cv2.getNumThreads()
     torch.set_num_threads(1)
     cv2.setNumThreads(1)
-    pool = ThreadPoolExecutor(num_threads, thread_name_prefix="vidgen-evaluate") if num_threads > 1 else None
+    pool = (
+        ThreadPoolExecutor(min(num_threads, most or num_threads), thread_name_prefix="vidgen-evaluate") if num_threads > 1 else None
+    )
     try:
-        yield pool
+        with blas.one_thread():
+            yield pool
     finally:
         if pool is not None:
             pool.shutdown(cancel_futures=True)
         torch.set_num_threads(num_threads)
         cv2.setNumThreads(num_threads_of_opencv)
+
+
+@contextmanager
+def side_by_side(work: Callable[[T], R], items: Sequence[T], most: int) -> Iterator[list[Callable[[], R]]]:
+    """Work on several items at once, in `workers`; gives a function for each item that waits for its result.
+
+    Leaving the context ends the work at its next report of progress, so an error or an interrupt does not wait for long videos.
+    """
+    has_ended = threading.Event()
+
+    def check(_: int) -> None:
+        if has_ended.is_set():
+            raise CancelledError
+
+    def run(item: T) -> R:
+        with progress.shown_on(None), progress.watched_by(lambda _what, _total: check):
+            return work(item)
+
+    if torch.get_num_threads() == 1 or len(items) == 1:
+        yield [partial(work, item) for item in items]
+        return
+    with workers(most) as pool:
+        assert pool is not None
+        try:
+            yield [pool.submit(copy_context().run, run, item).result for item in items]
+        finally:
+            has_ended.set()
 
 
 class Ahead(Generic[R]):

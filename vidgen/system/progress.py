@@ -32,8 +32,8 @@ _watcher: ContextVar[Watcher | None] = ContextVar("watcher", default=None)
 
 
 @contextmanager
-def shown_on(display: Display) -> Iterator[None]:
-    """Show the progress of all tasks within the context."""
+def shown_on(display: Display | None) -> Iterator[None]:
+    """Show the progress of all tasks within the context; None hides it."""
     token = _display.set(display)
     try:
         yield

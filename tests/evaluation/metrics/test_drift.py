@@ -79,7 +79,7 @@ def test_decay_is_found_dated_named_and_shown(real_weights, tmp_path: Path) -> N
     assert finding.level
     assert 3 <= finding.start <= 6
     assert {"colors saturate", "detail melts"} <= set(finding.changes)
-    assert "it decays over time" in answer(report)[0]
+    assert answer(report)[1].startswith(f"The picture decays from {finding.start:.1f} s on: ")
     assert report.faults == [f"drift is {report.drift:g}, which is > 16"]
     (curve,) = report.drift_curves
     assert curve.values[0] < DECAYED / 2 < DECAYED < curve.values[-1]

@@ -19,6 +19,7 @@ from vidgen.errors import ConfigError, printable
 from vidgen.evaluation.catalog import list_metrics, named_metrics
 from vidgen.evaluation.protocols import ProtocolName
 from vidgen.models.weights.devices import on_device
+from vidgen.models.weights.hub import OfflineError
 from vidgen.system import durable
 from vidgen.system.tasks import (
     ENCODINGS,
@@ -39,8 +40,9 @@ from vidgen.system.tasks import (
 
 if TYPE_CHECKING:
     from vidgen.evaluation.metrics.segmentation import Segmenter
+    from vidgen.evaluation.model_comparison import ModelComparison
     from vidgen.evaluation.report import Report
-    from vidgen.evaluation.standings import ModelComparison, Standings
+    from vidgen.evaluation.standings import Standings
 
 log = logging.getLogger(__name__)
 
@@ -66,7 +68,7 @@ Rate = Annotated[str, pydantic.AfterValidator(_rate)]
 class Evaluate(ClipTask):
     """Check whether a video is steady, and measure its quality.
 
-    Several videos, or a folder of them, are ranked by steadiness or consistency. Two folders are compared clip by clip.
+    Several videos, or a folder of them, are ranked. Several folders are compared clip by clip, as the outputs of several models.
 
     With -o, write the scores of each video; --source, --target and the maps are then folders with one file for each.
     """
@@ -95,15 +97,15 @@ class Evaluate(ClipTask):
     table: Annotated[bool, Option(several="never")] = False
     """Print all scores after the answer."""
     consistency: bool | None = None
-    """Score consistency, and find objects that melt; downloads DINOv2 once.  [default: if it is on this machine]"""
-    rank_by: Literal["steadiness", "consistency"] = "steadiness"
-    """Rank several videos by this score. For clips of one generator, consistency agrees better with people."""
+    """Score consistency and drift, and find objects that melt; downloads DINOv2 once.  [default: if it is on this machine]"""
+    rank_by: Literal["steadiness", "consistency", "drift"] = "steadiness"
+    """Rank several videos by this score. Consistency suits the clips of one generator, and drift suits long videos."""
     formula: Annotated[int, pydantic.Field(ge=2, le=3), Option("2|3")] = 3
     """Version of the steadiness and its companion scores; 2 compares with earlier reports, but punishes fast motion."""
     identity: bool = False
     """Also check that the subject stays the same; downloads DINOv2 once."""
     fail_on_findings: bool = False
-    """Exit with code 4 if there is a finding other than melting, or the video cannot be judged."""
+    """Exit with code 4 if there is a finding, or the video cannot be judged; downloads DINOv2 once."""
     fail_on_melting: bool = False
     """Exit with code 4 if an object melts, or the video cannot be judged; downloads DINOv2 once."""
     reference_set: Annotated[Source | None, Option("FOLDER")] = None
@@ -121,7 +123,7 @@ class Evaluate(ClipTask):
     flow_from: Literal["auto", "source", "target"] = "auto"
     """Video whose motion is the reference: the target if present (auto)."""
     eval_height: Count = 288
-    """Downscale all inputs to this height first."""
+    """Downscale all inputs to this height first, except for PSNR and SSIM."""
     strides: Annotated[Numbers, Option("A,B")] = "1,3,9"
     """Frame strides for the temporal metrics."""
     fast: bool = False
@@ -150,6 +152,8 @@ class Evaluate(ClipTask):
     """Do not cache reference flow."""
     csv: Annotated[Path | None, Option(several="never", reads=False)] = None
     """Write one row of scores per video."""
+    paper: Annotated[Path | None, Option("FOLDER", several="never", reads=False)] = None
+    """Write the table of several models as CSV, Markdown and LaTeX, with a plot of their drift; downloads DINOv2 once."""
     per_frame: Annotated[Path | None, Option(several="never", reads=False)] = None
     """Write the per-frame values as CSV."""
     compare: Annotated[tuple[str, ...], Option("NAME=INPUT", several="never")] = ()
@@ -206,7 +210,8 @@ class Evaluate(ClipTask):
 
     def places(self) -> list[durable.Output]:
         """The scores, and tables of them."""
-        return [durable.Output(Path(path)) for path in (self.out, self.per_frame, self.csv) if path is not None]
+        files = [durable.Output(Path(path)) for path in (self.out, self.per_frame, self.csv) if path is not None]
+        return files if self.paper is None else [*files, durable.Output(self.paper, "folder")]
 
     def reads(self) -> list[Path]:
         """The files used for comparison."""
@@ -224,8 +229,15 @@ class Evaluate(ClipTask):
 
             return json_schema()
         self._check_files_exist()
+        if self.paper is not None and not self._compares_models():
+            raise ConfigError("`paper`: needs two or more folders of videos, one for each model, and no `out`")
         with on_device(self.device):
-            return self._evaluate()
+            try:
+                return self._evaluate()
+            except OfflineError as error:
+                if self.consistency is None and (self.fail_on_findings or self.paper):
+                    error.hint = f"{error.hint}; or leave out the checks that need DINOv2, with --no-consistency"
+                raise
 
     def _check_files_exist(self) -> None:
         """Report a mistyped name before torch is loaded. A ranking leaves out the videos that it cannot read instead."""
@@ -237,18 +249,20 @@ class Evaluate(ClipTask):
                 paths.check_file(Path(where))
 
     def _evaluate(self) -> Any:
+        from vidgen.evaluation.measure import evaluate
         from vidgen.evaluation.standings import left_out_of, options_for
 
         others, options = self._others(), options_for(self.rank_by, self._options())
-        if self.out is None and self._ranks():
+        if self.out is None and (self._ranks() or self._compares_models()):
             standings = self._rank(others, options)
-            self._present(standings.reports, standings.reports, left_out_of(standings.to_dict()))
+            self._write(standings.reports, standings)
+            self._show(standings.reports, left_out_of(standings.to_dict()))
             return standings
-        report = self._measure(others, options)
-        self._present({self.clip: report, **report.compared}, {Path(self.clip).stem: report, **report.compared})
+        report = evaluate(self.clip, compare=others, **options)
+        self._write({self.clip: report, **report.compared}, report)
+        self._show({Path(self.clip).stem: report, **report.compared})
         if self.out is None:
             return report
-        durable.write_json(Path(self.out), report.to_dict())
         report.enforce(strict=self.strict)
         return {"output": self.out, "video": self.clip}
 
@@ -258,9 +272,18 @@ class Evaluate(ClipTask):
 
         return len(self.clips) > 1 or (self.reference_set is None and self.styles is None and len(list_sources(self.clip)) > 1)
 
+    def _compares_models(self) -> bool:
+        """Whether there are several folders of videos, and nothing else."""
+        from vidgen.evaluation.inputs import is_set
+
+        places = [*self.clips, *self._others().values()]
+        is_against_set = len(self.clips) == 1 and (self.reference_set or self.styles)
+        return self.out is None and len(places) > 1 and not is_against_set and all(map(is_set, places))
+
     def _rank(self, others: Mapping[str, str], options: Mapping[str, Any]) -> Standings | ModelComparison:
         from vidgen.evaluation.inputs import is_set
-        from vidgen.evaluation.standings import compare_models, rank_videos
+        from vidgen.evaluation.model_comparison import compare_models
+        from vidgen.evaluation.standings import rank_videos
 
         for name in self.belongings():
             if is_set(getattr(self, name)):
@@ -273,24 +296,16 @@ class Evaluate(ClipTask):
                 "`per_frame`: only supported for one video", hint="use -o instead; each video's JSON has its per-frame values"
             )
         places = [*self.clips, *others.values()]
-        if len(places) == 2 and all(map(is_set, places)):
-            comparison = compare_models(places[0], places[1], rank_by=self.rank_by, **options)
-            return replace(comparison, names=(comparison.names[0], next(iter(others)))) if others else comparison
+        if self._compares_models():
+            comparison = compare_models(*places, rank_by=self.rank_by, **options)
+            names = (*comparison.names[: len(self.clips)], *others)
+            return replace(comparison, names=names) if len(set(names)) == len(names) else comparison
         if others:
             raise ConfigError(
-                "`compare`: needs one video as input, or one folder to compare with one other folder",
+                "`compare`: needs one video as input, or only folders of videos",
                 hint="list all videos without `compare`",
             )
         return rank_videos(places, rank_by=self.rank_by, **options)
-
-    def _measure(self, others: Mapping[str, str], options: Mapping[str, Any]) -> Report:
-        from vidgen.evaluation.measure import evaluate
-        from vidgen.evaluation.report import frames_csv
-
-        report = evaluate(self.clip, compare=others, **options)
-        if self.per_frame is not None:
-            durable.write_text(self.per_frame, frames_csv(report.per_frame))
-        return report
 
     def _others(self) -> dict[str, str]:
         others: dict[str, str] = {}
@@ -338,22 +353,33 @@ class Evaluate(ClipTask):
             "cache": None if self.no_cache else self.cache or DEFAULT_CACHE,
             "fail_if": self.fail_if,
             "findings": self.open_ or None,
-            "consistency": self.consistency,
+            "consistency": True if self.paper and self.consistency is None else self.consistency,
             "identity": self.identity,
             "fail_on_findings": self.fail_on_findings,
             "fail_on_melting": self.fail_on_melting,
         }
 
-    def _present(self, rows: Mapping[str, Report], cards: Mapping[str, Report], left_out: Sequence[str] = ()) -> None:
-        """Write the table of scores and open the page, if they are wanted."""
-        from vidgen.evaluation.report import scores_csv
+    def _write(self, rows: Mapping[str, Report], result: Report | Standings | ModelComparison) -> None:
+        """Write the files that are wanted: all of them, or none."""
+        from vidgen.evaluation.model_comparison import ModelComparison
+        from vidgen.evaluation.report import Report, frames_csv, scores_csv
 
-        if self.csv is not None:
-            durable.write_text(self.csv, scores_csv(rows))
-        if self.open_:
-            self._show(cards, left_out)
+        with durable.together():
+            if self.csv is not None:
+                durable.write_text(self.csv, scores_csv(rows))
+            if isinstance(result, Report) and self.per_frame is not None:
+                durable.write_text(self.per_frame, frames_csv(result.per_frame))
+            if self.out is not None:
+                durable.write_json(Path(self.out), result.to_dict())
+            if isinstance(result, ModelComparison) and self.paper is not None:
+                from vidgen.app.pages.paper import paper_files
 
-    def _show(self, reports: Mapping[str, Report], left_out: Sequence[str]) -> None:
+                durable.fill_output_folder(durable.Output(self.paper, "folder"), paper_files(result))
+
+    def _show(self, reports: Mapping[str, Report], left_out: Sequence[str] = ()) -> None:
+        """Write the page and open it, if that is wanted."""
+        if not self.open_:
+            return
         from vidgen.app.pages.report import DEFAULT_RANK_KEY, ScoredVideo, write_report
         from vidgen.media.places import free
 
@@ -395,7 +421,7 @@ class Evaluate(ClipTask):
 
         reports = [result] if isinstance(result, Report) else result.reports.values()
         if any(report.inspection and report.inspection.lacks_network for report in reports):
-            log.info("To check objects and measure consistency, add --consistency; it downloads DINOv2 (88 MB) once.")
+            log.info("To check objects and measure consistency and drift, add --consistency; it downloads DINOv2 (88 MB) once.")
         if not isinstance(result, Report):
             tables = [f"\n{printable(name)}\n{report.table(with_verdict=False)}" for name, report in result.reports.items()]
             tables += [f"\n{line}" for line in result.lines_of_means()]

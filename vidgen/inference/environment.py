@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
+import psutil
 import torch
 
 from vidgen.errors import DISTRIBUTION, VidgenError, install_hint
@@ -42,7 +43,10 @@ def describe(folder: Path) -> dict[str, Any]:
         "backends": _backends(),
         "formats": _formats(folder),
         "extras": _extras(),
-        "memory_and_disk": {"memory_free_gib": _free_memory_gib(), "disk_free_gib": _free_disk_gib(folder)},
+        "memory_and_disk": {
+            "memory_free_gib": round(psutil.virtual_memory().available / 2**30, 1),
+            "disk_free_gib": _free_disk_gib(folder),
+        },
     }
 
 
@@ -130,15 +134,6 @@ def _extras() -> dict[str, str]:
     return {
         extra: f"missing {', '.join(packages)}: {install_hint(extra)}" if packages else "yes" for extra, packages in missing.items()
     }
-
-
-def _free_memory_gib() -> float | None:
-    try:
-        text = Path("/proc/meminfo").read_text(encoding="ascii")
-    except OSError:
-        return None
-    match = re.search(r"MemAvailable:\s+(\d+) kB", text)
-    return round(int(match[1]) / 2**20, 1) if match else None
 
 
 def _free_disk_gib(folder: Path) -> float | None:

@@ -227,7 +227,7 @@ def _condition(num_channels: int, labels: str | None) -> tuple[dict[str, Any], d
     rest = num_channels - table.num_classes
     if rest not in (0, 1):
         raise ConfigError(
-            f"--labels: {table.num_classes} classes, but the model reads {num_channels} channels "
+            f"`label_table`: {table.num_classes} classes, but the model reads {num_channels} channels "
             "(one per class, plus one if it uses instance maps)"
         )
     condition = {"labels": {"num_classes": table.num_classes}, "instances": "instances" if rest else None}

@@ -326,9 +326,9 @@ def generator_inputs(model: str | Path | Model, video: Video, **options: Any) ->
     recorder = _Recorder(model.backend)
     for _ in model.with_backend(recorder).translate(video, **options):
         pass
-    if not recorder.steps:
+    if not recorder.seen:
         raise ConfigError(f"{model.path}: does not run its generator for this video, so there are no generator inputs")
-    return {name: torch.from_numpy(np.concatenate([step[name] for step in recorder.steps], axis=1)) for name in recorder.steps[0]}
+    return {name: torch.from_numpy(np.concatenate([step[name] for step in recorder.seen], axis=1)) for name in recorder.seen[0]}
 
 
 class _Recorder:
@@ -336,10 +336,10 @@ class _Recorder:
 
     def __init__(self, backend: Backend) -> None:
         self._backend = backend
-        self.steps: list[dict[str, np.ndarray]] = []
+        self.seen: list[dict[str, np.ndarray]] = []
 
     def step(self, arrays: Mapping[str, np.ndarray], state: Any, seed: int) -> tuple[np.ndarray, Any]:
-        self.steps.append({name: array.copy() for name, array in arrays.items()})
+        self.seen.append({name: array.copy() for name, array in arrays.items()})
         return self._backend.step(arrays, state, seed)
 
     def prime(self, arrays: Mapping[str, np.ndarray], frames: np.ndarray) -> Any:

@@ -58,7 +58,7 @@ def maximum(x: Values, limit: Values) -> Values:
 
 
 @_for_numbers(lambda x, low, high: minimum(maximum(x, low), high))
-def clamp(x: Values, low: float, high: float) -> Values:
+def clamp(x: Values, low: Values, high: Values) -> Values:
     """Keep a value within a range. In a kernel, NaN becomes the lower end, so the result is safe as an index."""
     return x.clamp(low, high)
 

@@ -86,7 +86,8 @@ def _register(function: Callable[..., Any]) -> None:
     from numba.extending import overload
 
     narrow = _in_float32(FOR_NUMBERS[function])
-    overload(function, jit_options={**_OPTIONS, "forceinline": True}, strict=False)(lambda *_, **__: narrow)
+    options: Any = _OPTIONS | {"forceinline": True}
+    overload(function, jit_options=options, strict=False)(lambda *_, **__: narrow)
     _known_to_numba.add(function)
 
 

@@ -227,7 +227,7 @@ def coordinates_of(surfaces: Tensor, layout: Layout) -> TextureCoordinates:
 
 @jitable
 def coordinates_on_wall(
-    column: Columns, aside_px: Values, is_house: Values, above_horizon: Values, eaves: Values, width: float
+    column: Columns, aside_px: Values, is_house: Values, above_horizon: Values, eaves: Values, width: Values
 ) -> tuple[Values, Values, Values, Values]:
     """Return the `TextureCoordinates`, without the texture, of a pixel `aside_px` to the right of the column whose plane it takes.
 

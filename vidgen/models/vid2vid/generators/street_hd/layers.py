@@ -174,7 +174,7 @@ def in_crop(box: tuple[Values, ...], angle: Values, drop: Values) -> tuple[Value
 
 
 @jitable
-def overlaps_crop(box: tuple[Values, ...], across: Values, down: Values, blocks_per_row: float) -> Values:
+def overlaps_crop(box: tuple[Values, ...], across: Values, down: Values, blocks_per_row: Values) -> Values:
     """Tell whether a block whose middle lies at these shares of the crop of a box reaches into that crop."""
     left, top, right, bottom = CROP
     half_block = 0.5 / (FOCAL_LENGTH * blocks_per_row)

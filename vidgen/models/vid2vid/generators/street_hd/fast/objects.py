@@ -156,7 +156,7 @@ def _find_owners(objects: _Objects, positions: _Positions, row: int, owners: np.
 
 @jitable
 def _read_crop(
-    objects: _Objects, owner: int, positions: _Positions, surfaces: np.ndarray, corner: tuple[int, int], block: _Block
+    objects: _Objects, owner: int, positions: _Positions, surfaces: np.ndarray, corner: tuple[Any, Any], block: _Block
 ) -> None:
     """Find where the pixels of a block lie in an object's crop, and interpolate its maps there."""
     box, maps, (shares, fields, behind, _, _) = _four(objects.boxes, owner), objects.maps, block
@@ -199,7 +199,7 @@ def _paint(mipmaps: Mipmaps, objects: _Objects, owner: int, block: _Block) -> No
 
 @jitable
 def _lay_over(
-    objects: _Objects, owner: int, positions: _Positions, corner: tuple[int, int], block: _Block, result: Covered
+    objects: _Objects, owner: int, positions: _Positions, corner: tuple[Any, Any], block: _Block, result: Covered
 ) -> None:
     """Lay what `_paint` has drawn over a block of the frame."""
     motion, colors, (image, flow, opacities) = _four(objects.motions, owner), block.lookups.colors, result

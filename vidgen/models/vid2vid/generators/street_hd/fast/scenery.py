@@ -97,8 +97,6 @@ def background_of(textures: Textures, surfaces: Tensor, layout: Layout) -> tuple
 
 def _tables_of(textures: Textures, layout: Layout, n: int) -> _Tables:
     texture, *planes = (field[n] for field in layout.columns)
-    along_m, aside_m, line_m, of_lines, of_edges, of_crossings = layout.road.paint
-    place_m = (float(meters[n]) for meters in (along_m, aside_m, line_m))
     return _Tables(
         columns=torch.stack([*textures.regions[:, texture.long()], *planes], dim=2),
         x=grids.middles(texture.shape[1], texture.device),
@@ -107,11 +105,16 @@ def _tables_of(textures: Textures, layout: Layout, n: int) -> _Tables:
         fringe_px=layout.fringe_px[n, :, 0],
         ground=torch.cat([field[n] for field in layout.rows], dim=1),
         sizes_m=texture.new_tensor(SIZES_M),
-        paint=Paint(*place_m, tuple(float(line[n]) for line in of_lines), float(of_edges[n]), float(of_crossings[n])),
+        paint=_of_video(layout.road.paint, n),
         edge_m=layout.edge_m[n],
         openness=layout.openness[n],
         leaf_level=float(background.leaf_level(textures)),
     )
+
+
+def _of_video(value: Any, n: int) -> Any:
+    """Take one video's number from a tensor [N,1,1], or from each tensor in a tuple."""
+    return float(value[n]) if isinstance(value, Tensor) else getattr(value, "_make", tuple)(_of_video(part, n) for part in value)
 
 
 @jitable

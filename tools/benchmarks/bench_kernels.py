@@ -3,8 +3,8 @@
     python tools/benchmarks/bench_kernels.py --before HEAD~5
     python tools/benchmarks/bench_kernels.py --before ../older --demo demo --precision fp32 --plain street-hd paired
 
-Each command runs once to fill the caches. The versions then take turns, so that other load affects them equally, and the fastest
-run counts. A short run makes one frame or step, and a long one tells what each further one costs.
+Each command runs once to fill the caches. The versions run at the same time, so that other load affects them equally, and the
+fastest run counts. A short run makes one frame or step, and a long one tells what each further one costs. It needs Linux or macOS.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
 
@@ -55,13 +56,13 @@ class Version(NamedTuple):
     def run(self, command: list[str], folder: Path) -> tuple[float, float]:
         """Run vidgen, and return the seconds of the CPU and those of the clock."""
         environment = os.environ | {"PYTHONPATH": str(self.tree), "VIDGEN_KERNELS": str(int(self.has_kernels))}
-        before, started = os.times(), time.perf_counter()
-        done = subprocess.run([sys.executable, "-m", "vidgen", *command], cwd=folder, env=environment, capture_output=True)
-        if done.returncode:
-            raise click.ClickException(f"{self.name}: vidgen {' '.join(command)}\n{done.stderr.decode()}")
-        after = os.times()
-        cpu_seconds = after.children_user + after.children_system - before.children_user - before.children_system
-        return cpu_seconds, time.perf_counter() - started
+        program, started = [sys.executable, "-m", "vidgen", *command], time.perf_counter()
+        with subprocess.Popen(program, cwd=folder, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as child:
+            said = child.stdout.read().decode()
+            _, status, usage = os.wait4(child.pid, 0)
+        if status:
+            raise click.ClickException(f"{self.name}: vidgen {' '.join(command)}\n{said}")
+        return usage.ru_utime + usage.ru_stime, time.perf_counter() - started
 
 
 def compare(name: str, versions: list[Version], demo: Path, scratch: Path, precision: str, repeats: int) -> None:
@@ -73,10 +74,12 @@ def compare(name: str, versions: list[Version], demo: Path, scratch: Path, preci
         values = {"count": count, "precision": precision, "out": out, "paired": scratch / "paired"}
         return version.run([word.format_map(values) for word in workload.command.split()], demo)
 
-    for version in versions:
-        run(version, shortest)
-    counts = shortest, workload.count
-    seconds = np.min([[[run(version, count) for version in versions] for count in counts] for _ in range(repeats)], axis=0)
+    def run_all(count: int) -> list[tuple[float, float]]:
+        with ThreadPoolExecutor(len(versions)) as pool:
+            return list(pool.map(run, versions, [count] * len(versions)))
+
+    run_all(shortest)
+    seconds = np.min([[run_all(shortest), run_all(workload.count)] for _ in range(repeats)], axis=0)
     (start, clock), (whole, _) = seconds.transpose(0, 2, 1)
     each_ms = 1000 * (whole - start) / (workload.count - shortest)
     for index, version in enumerate(versions):

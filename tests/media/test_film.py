@@ -119,6 +119,13 @@ def test_a_name_that_is_not_utf8_is_read_and_written(tmp_path):
     assert np.array_equal(images.read_image(result), images.read_image(path))
 
 
+def test_a_broken_header_is_called_damaged(tmp_path):
+    path = exr(tmp_path / "a.exr", layer(""))
+    path.write_bytes(path.read_bytes().replace(b"chlist", b"chl\xd7st"))
+    with pytest.raises(InputError, match="damaged"):
+        open_source(path)
+
+
 def test_a_huge_frame_is_refused_from_its_header(tmp_path):
     with pytest.raises(InputError, match="million pixels"):
         open_source(exr(tmp_path / "a.exr", layer(""), displayWindow=window(0, 0, 20_000, 20_000)))
@@ -175,12 +182,13 @@ def test_a_png_has_the_levels_of_the_video_that_it_was_taken_from(tmp_path, chun
 @pytest.mark.parametrize("is_hidden", [False, True])
 def test_exif_is_kept_without_the_position_and_the_maker_note(tmp_path, is_hidden):
     exif, tag = Image.Exif(), ExifTags.Base
-    exif.update({tag.Copyright: "Ada", tag.Make: "camera", tag.Orientation: 6, ExifTags.IFD.GPSInfo: {1: "N"}})
+    exif.update({tag.Copyright: "© Ada".encode(), tag.Make: "camera", tag.Orientation: 6, ExifTags.IFD.GPSInfo: {1: "N"}})
     exif[ExifTags.IFD.Exif] = {tag.ISOSpeedRatings: 200, tag.MakerNote: b"secret"}
     Image.new("RGB", (96, 64)).save(tmp_path / "a.jpg", exif=exif)
     source = anonymized(open_source(tmp_path / "a.jpg")) if is_hidden else open_source(tmp_path / "a.jpg")
     with Image.open(copied(source, tmp_path / "b.png")) as image:
         assert set(image.getexif()) == ({tag.Copyright} if is_hidden else {tag.Copyright, tag.Make, ExifTags.IFD.Exif})
         assert image.getexif().get_ifd(ExifTags.IFD.Exif) == ({} if is_hidden else {tag.ISOSpeedRatings: 200})
+    assert "© Ada".encode() in (tmp_path / "b.png").read_bytes()
     with av.open(str(copied(source, tmp_path / "b.mp4"))) as file:
-        assert file.metadata["copyright"] == "Ada"
+        assert file.metadata["copyright"] == "© Ada"

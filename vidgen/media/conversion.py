@@ -320,6 +320,8 @@ def of_light(light: np.ndarray, name: str, *, is_premultiplied: bool = True) -> 
 
     NaN becomes 0, and infinity the brightest value, so that it leaves no dark spot in a highlight.
     """
+    if light.dtype == np.float16 and light.shape[2] == 3 and cv2.checkRange(pixels := _half_table().take(light.view(np.uint16)))[0]:
+        return pixels
     light = np.ascontiguousarray(light, np.float32)
     if not cv2.checkRange(light)[0]:
         log_once(logging.WARNING, f"{name}: has pixels that are NaN or infinite; they are read as 0, or as the brightest value")
@@ -331,6 +333,13 @@ def of_light(light: np.ndarray, name: str, *, is_premultiplied: bool = True) -> 
     if is_premultiplied:
         colors = colors / np.where(alpha > 0, alpha, 1)  # a glow without alpha stays
     return 255 * np.dstack([from_light(colors), alpha])
+
+
+@lru_cache
+def _half_table() -> np.ndarray:
+    """The native level of every half float."""
+    with np.errstate(invalid="ignore"):
+        return 255 * from_light(np.arange(1 << 16, dtype=np.uint16).view(np.float16).astype(np.float32))
 
 
 def to_frame(pixels: np.ndarray, pixel_format: str, color: Color, reformatter: VideoReformatter) -> Any:

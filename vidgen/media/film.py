@@ -145,13 +145,22 @@ def _opened(path: Path) -> Iterator[Any]:
     oiio = _library()
     options = oiio.ImageSpec()
     options["oiio:UnassociatedAlpha"] = 1
-    with _name_of(path) as name, ExitStack() as closing:
+    with _name_of(path) as name, ExitStack() as closing, _binding_errors(path):
         if (file := oiio.ImageInput.open(name, options)) is None:
             raise paths.foreign_content(path) or _damaged(path, oiio.geterror())
         closing.callback(file.close)
         if file.format_name() not in _READERS:
             raise InputError(f"{paths.display(path)}: holds an image in the format {file.format_name()}, unlike its name")
         yield file
+
+
+@contextmanager
+def _binding_errors(path: Path) -> Iterator[None]:
+    """The names in a damaged header, and the messages that quote them, are not UTF-8."""
+    try:
+        yield
+    except UnicodeError as error:
+        raise _damaged(path, "its header is broken") from error
 
 
 def _damaged(path: Path, reason: str) -> InputError:
@@ -343,7 +352,7 @@ def read_depth(path: Path) -> np.ndarray:
 
 def _attributes(spec: Any) -> dict[str, Any]:
     """The attributes that describe the picture, and not how it is stored."""
-    found = {item.name: item for item in spec.extra_attribs}
+    found = {item.name: item for item in spec.extra_attribs if isinstance(item.name, str)}
     if "dpx:Version" in found and spec.get_string_attribute("Software").startswith("Lavc"):
         return {}  # FFmpeg's header is shorter than the standard's, so the rest would be pixels
     return {name: item for name, item in found.items() if not name.startswith(_STORAGE) and name not in _OF_THE_PIXELS}
@@ -411,7 +420,7 @@ def _stored_values(pixels: np.ndarray, color: Color, suffix: str) -> np.ndarray:
 
 def _inherit_attributes(spec: Any, own: Any, inheritance: Inheritance) -> None:
     for name, item in _attributes(own).items():
-        is_harmless = name in _HARMLESS and not (name in ("Artist", "Copyright") and states_position(item.value))
+        is_harmless = name in _HARMLESS and not (name in ("Artist", "Copyright") and states_position(str(item.value)))
         if is_harmless if inheritance.is_anonymized else not states_position("", name):
             spec.extra_attribs.add_or_replace(item)
 

@@ -223,6 +223,8 @@ def _read_exif(path: Path) -> Image.Exif:
     if not is_image(path) or _is_of_film(path):
         return Image.Exif()
     with _opened(path, several=True) as image:
+        if image.format == "PNG" and "exif" not in image.info:  # Pillow would decode it, to look behind its pixels
+            return Image.Exif()
         exif = image.getexif()
         exif.get_ifd(ExifTags.IFD.Exif)  # that of a TIFF is read from the open file
         return exif
@@ -233,17 +235,37 @@ def kept_exif(path: Path, *, is_anonymized: bool) -> Image.Exif:
     own, kept = _read_exif(path), Image.Exif()
     for tag in _CREDITS if is_anonymized else (*_CREDITS, *_CAMERA_TAGS):
         if isinstance(text := own.get(tag), str) and text.strip("\0 ") and not (is_anonymized and states_position(text)):
-            kept[tag] = text
-    details = {tag: value for tag, value in own.get_ifd(ExifTags.IFD.Exif).items() if tag not in _UNKEPT_DETAILS}
+            kept[tag] = text.encode("latin-1")  # as it was stored; Pillow would write ? for all but ASCII
+    details = {tag: value for tag, value in own.get_ifd(ExifTags.IFD.Exif).items() if _is_kept_detail(tag, value)}
     if details and not is_anonymized:
         kept[ExifTags.IFD.Exif] = details
     return kept
 
 
+def _is_kept_detail(tag: int, value: Any) -> bool:
+    """Cameras write values that do not fit their tags, which Pillow then cannot write."""
+    if tag in _UNKEPT_DETAILS:
+        return False
+    trial = Image.Exif()
+    trial[ExifTags.IFD.Exif] = {tag: value}
+    try:
+        trial.tobytes()
+    except Exception:  # see `_opened`
+        return False
+    return True
+
+
 def read_credits(path: Path, *, is_anonymized: bool) -> dict[str, str]:
     """The Artist and the Copyright of an image, which other formats can hold too."""
     exif = kept_exif(path, is_anonymized=is_anonymized)
-    return {tag.name: exif[tag] for tag in _CREDITS if tag in exif}
+    return {tag.name: _text(exif[tag]) for tag in _CREDITS if tag in exif}
+
+
+def _text(content: bytes) -> str:
+    try:
+        return content.decode().strip("\0")
+    except UnicodeDecodeError:
+        return content.decode("latin-1").strip("\0")
 
 
 def lost_exif(path: Path, *, is_kept: bool) -> list[str]:

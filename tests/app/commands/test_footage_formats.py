@@ -253,6 +253,23 @@ def test_a_lamp_shines_on_after_a_new_grade(run):
     assert read_exr("out")[0, 8:16, 8:24].min() > 5
 
 
+def test_each_clip_of_a_batch_gets_a_format_that_fits():
+    Path("clips").mkdir()
+    write_video(Path("clips/plain.mov"), shot(), "libx264", "yuv420p"), write_video(Path("clips/deep.mov"), shot())
+    write_exr("clips/lit", lit(shot()))
+    assert cli.main(["deflicker", "clips", "-o", "out"]) == 0
+    assert [Path("out", name).is_file() for name in ("plain.mp4", "deep.mov", "lit/shot.1001.exr")] == [True] * 3
+
+
+def test_a_loop_keeps_its_highlights_and_refuses_to_lose_transparency(capsys):
+    write_exr("lit", lit(np.concatenate([shot(8), shot(8)[::-1]] * 2)))
+    assert cli.main(["animate", "lit", "--loop"]) == 0
+    assert read_exr("lit-loop").max() == pytest.approx(8, rel=0.05)
+    write_pngs("in", CUTOUT, np.uint8)
+    assert cli.main(["animate", "in", "--loop"]) == 2
+    assert "would lose its transparency" in capsys.readouterr().err
+
+
 def test_side_by_side_has_8_bits_and_says_so(run):
     FORMATS["ProRes 422"].write()
     assert_warnings(run(COMMANDS["translate"], "out.mov", "--side-by-side"), ["depth of 10 bits"])

@@ -16,7 +16,7 @@ from vidgen.app.studio.edits import Document
 from vidgen.app.studio.jobs import Job
 from vidgen.app.studio.projects import Project
 from vidgen.app.studio.reels import Reel, find_reel, reels_of
-from vidgen.app.studio.results import option, run_command, shell_line
+from vidgen.app.studio.results import option, run_command, shell_line, suffix_for
 from vidgen.app.studio.state import Studio
 from vidgen.errors import InputError
 from vidgen.evaluation import answer, evaluate
@@ -95,7 +95,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         path = _footage(project, video).path
 
         def work(job: Job) -> None:
-            result = run_command(project, job, "steadied", ["deflicker", path, "-o"], before=video)
+            result = run_command(project, job, "steadied", ["deflicker", path, "-o"], suffix_for(path), before=video)
             _check(project, {video: path, result.id: result.path})
 
         return studio.jobs.start(project.id, "deflicker", work)

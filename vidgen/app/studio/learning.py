@@ -16,7 +16,7 @@ from vidgen.app.studio.edits import Document
 from vidgen.app.studio.jobs import Job
 from vidgen.app.studio.projects import Project, describe_failure, version_of
 from vidgen.app.studio.reels import add_clip, find_reel
-from vidgen.app.studio.results import Word, decimal, option, run_command, shell_line
+from vidgen.app.studio.results import Word, decimal, option, run_command, shell_line, suffix_for
 from vidgen.app.studio.state import Studio
 from vidgen.editing.stylization.keyframes import MAX_KEYS
 from vidgen.errors import InputError, VidgenError
@@ -176,7 +176,9 @@ def _learn_from_pair(studio: Studio, project: Project, job: Job, change: Change,
 
 
 def _learn_from_frames(studio: Studio, project: Project, job: Job, change: Change, command: list[Word]) -> None:
-    run_command(project, job, "changed", [*command, "-o"], before=change.source)
+    suffix = suffix_for(find_reel(project, change.source or "").path)
+    run_command(project, job, "changed", [*command, "-o"], suffix, before=change.source)
+
     model = Path(job.result["model"])
     _keep_model(project, change, Learned(number=_next_number(project), method=job.result["method"]), model.read_bytes())
     model.unlink()
@@ -190,7 +192,7 @@ def _keep_model(project: Project, change: Change, learned: Learned, content: byt
 def _apply(studio: Studio, project: Project, job: Job, learned: Learned, reel: str) -> None:
     smoothing = option("smoothing", _SMOOTHING_OF_STROKES) if learned.method == "strokes" else []
     command = ["translate", _model_path(project, learned), find_reel(project, reel).path, *smoothing, *_threads(studio), "-o"]
-    run_command(project, job, "changed", command, before=reel)
+    run_command(project, job, "changed", command, suffix_for(find_reel(project, reel).path), before=reel)
 
 
 def _learned(project: Project) -> Learned:

@@ -1,0 +1,88 @@
+"""The CPU time of reading and writing 2K frames, beside that of OpenImageIO or PyAV alone.
+
+    python tools/benchmarks/bench_formats.py
+
+Each copies a clip into a new one with the same settings. PyAV alone converts to RGB and back, as any program that changes pixels.
+"""
+
+from __future__ import annotations
+
+import tempfile
+import time
+from collections.abc import Callable
+from fractions import Fraction
+from pathlib import Path
+
+import av
+import cv2
+import numpy as np
+import OpenImageIO as oiio  # noqa: N813
+
+from vidgen.media.color import BT709, Color
+from vidgen.media.encoding import encoding_of
+from vidgen.media.frames import open_sink, open_source, write_native
+from vidgen.system import cpus
+
+NUM_FRAMES, SIZE = 8, (1080, 2048)
+FORMATS = {
+    "OpenEXR": ("%d.exr", Color(bits=16, is_float=True)),
+    "DPX": ("%d.dpx", Color(bits=10)),
+    "H.264": ("clip.mp4", Color()),
+    "ProRes": ("clip.mov", Color(matrix=BT709, bits=10, chroma="422")),
+}
+
+
+def write_clip(path: Path, color: Color) -> None:
+    """A pan over a smooth pattern with grain."""
+    random = np.random.default_rng(0)
+    wide = cv2.resize(random.uniform(30, 220, (34, 66, 3)).astype(np.float32), None, fx=32, fy=32, interpolation=cv2.INTER_CUBIC)
+    with open_sink(path, time_base=Fraction(1, 25), frame_rate=Fraction(25), color=color) as sink:
+        for index in range(NUM_FRAMES):
+            sink.write(color.stored(wide[: SIZE[0], index : index + SIZE[1]] + random.normal(0, 1, (*SIZE, 3))), index)
+
+
+def with_vidgen(clip: Path, out: Path) -> None:
+    source = open_source(clip)
+    write_native(source, source.native(), out)
+
+
+def with_openimageio(clip: Path, out: Path) -> None:
+    for index in range(NUM_FRAMES):
+        file, copy = oiio.ImageInput.open(str(clip) % index), oiio.ImageOutput.create(str(out) % index)
+        copy.open(str(out) % index, file.spec())
+        copy.write_image(file.read_image("float"))
+        copy.close()
+        file.close()
+
+
+def with_pyav(clip: Path, out: Path) -> None:
+    color = open_source(clip).color
+    encoding, layout = encoding_of(out.suffix, "good", SIZE, color, False), "rgb24" if color.bits == 8 else "rgb48le"
+    with av.open(str(clip)) as file, av.open(str(out), "w") as copy:
+        stream = copy.add_stream(encoding.codec, rate=25, options=dict(encoding.options))
+        stream.height, stream.width, stream.pix_fmt, stream.thread_count = *SIZE, encoding.pixel_format, 1
+        for frame in file.decode(video=0):
+            copy.mux(stream.encode(av.VideoFrame.from_ndarray(frame.to_ndarray(format=layout), layout)))
+        copy.mux(stream.encode())
+
+
+def milliseconds(copy: Callable[[Path, Path], None], clip: Path, folder: Path) -> float:
+    folder.mkdir()
+    started = time.process_time()
+    copy(clip, folder / clip.name)
+    return 1000 * (time.process_time() - started) / NUM_FRAMES
+
+
+def main() -> None:
+    cpus.limit(1)
+    print("format     vidgen  library  ratio  (CPU ms for a frame)")
+    for name, (file, color) in FORMATS.items():
+        with tempfile.TemporaryDirectory() as scratch:
+            write_clip(clip := Path(scratch, "in", file), color)
+            own = milliseconds(with_vidgen, clip, Path(scratch, "own"))
+            alone = milliseconds(with_openimageio if "%" in file else with_pyav, clip, Path(scratch, "alone"))
+        print(f"{name:10} {own:6.0f} {alone:8.0f} {own / alone:6.2f}")
+
+
+if __name__ == "__main__":
+    main()

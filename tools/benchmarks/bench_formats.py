@@ -41,12 +41,12 @@ def write_clip(path: Path, color: Color) -> None:
             sink.write(color.stored(wide[: SIZE[0], index : index + SIZE[1]] + random.normal(0, 1, (*SIZE, 3))), index)
 
 
-def with_vidgen(clip: Path, out: Path) -> None:
+def _with_vidgen(clip: Path, out: Path) -> None:
     source = open_source(clip)
     write_native(source, source.native(), out)
 
 
-def with_openimageio(clip: Path, out: Path) -> None:
+def _with_openimageio(clip: Path, out: Path) -> None:
     for index in range(NUM_FRAMES):
         file, copy = oiio.ImageInput.open(str(clip) % index), oiio.ImageOutput.create(str(out) % index)
         copy.open(str(out) % index, file.spec())
@@ -55,7 +55,7 @@ def with_openimageio(clip: Path, out: Path) -> None:
         file.close()
 
 
-def with_pyav(clip: Path, out: Path) -> None:
+def _with_pyav(clip: Path, out: Path) -> None:
     color = open_source(clip).color
     encoding, layout = encoding_of(out.suffix, "good", SIZE, color, False), "rgb24" if color.bits == 8 else "rgb48le"
     with av.open(str(clip)) as file, av.open(str(out), "w") as copy:
@@ -66,7 +66,7 @@ def with_pyav(clip: Path, out: Path) -> None:
         copy.mux(stream.encode())
 
 
-def milliseconds(copy: Callable[[Path, Path], None], clip: Path, folder: Path) -> float:
+def _milliseconds(copy: Callable[[Path, Path], None], clip: Path, folder: Path) -> float:
     folder.mkdir()
     started = time.process_time()
     copy(clip, folder / clip.name)
@@ -74,13 +74,14 @@ def milliseconds(copy: Callable[[Path, Path], None], clip: Path, folder: Path) -
 
 
 def main() -> None:
+    """Print the table."""
     cpus.limit(1)
     print("format     vidgen  library  ratio  (CPU ms for a frame)")
     for name, (file, color) in FORMATS.items():
         with tempfile.TemporaryDirectory() as scratch:
             write_clip(clip := Path(scratch, "in", file), color)
-            own = milliseconds(with_vidgen, clip, Path(scratch, "own"))
-            alone = milliseconds(with_openimageio if "%" in file else with_pyav, clip, Path(scratch, "alone"))
+            own = _milliseconds(_with_vidgen, clip, Path(scratch, "own"))
+            alone = _milliseconds(_with_openimageio if "%" in file else _with_pyav, clip, Path(scratch, "alone"))
         print(f"{name:10} {own:6.0f} {alone:8.0f} {own / alone:6.2f}")
 
 

@@ -144,7 +144,7 @@ def _candidates(ends: Sequence[_Area], starts: Sequence[_Area], last_shown: int)
         sides = _SIDES_PER_FRAME * steps if end.index == last_shown else min(_SIDES_PER_FRAME * steps, _MAX_SIDES)
         distances = np.linalg.norm(centers - end.center, axis=1)
         share = _MIN_COVERED_SHARE if steps == 1 else _MIN_RETURNING_SHARE
-        for place in np.flatnonzero((distances <= sides * end.side) & (sizes >= share * end.num_pixels)):
+        for place in np.flatnonzero((distances <= sides * end.side) & (sizes >= share * end.num_pixels)).tolist():
             yield steps > 1, distances[place], end, starts[place]
 
 

@@ -74,16 +74,17 @@ def translate_stills(task: Task, translate: Callable[[Task, durable.Claim], dict
             one = task.changed(**own, out=str(scratch / f"{still.stem}.png"), annotations=truth, start=None, end=None)
             with durable.claim(one.places()) as claim:
                 results.append(translate(one, claim))
-        with durable.replacing_output(output_place(task.output)) as out:
-            for still in stills:
-                link_or_copy(scratch / f"{still.stem}.png", out / f"{still.stem}.png")
-        if task.annotations is not None:
-            with durable.replacing_output(durable.Output(task.annotations.expanduser(), "folder")) as out:
-                _join_annotations([scratch / "truth" / still.stem for still in stills], out)
-    details = {key: value for key, value in results[0].items() if key != "output"}
-    details |= {"input": task.clip, "frames": len(stills), "seconds": round(sum(result["seconds"] for result in results), 3)}
-    details |= {} if task.annotations is None else {"annotations": str(task.annotations)}
-    durable.write_json(sidecar_place(task.output).path, details)
+        details = {key: value for key, value in results[0].items() if key != "output"}
+        details |= {"input": task.clip, "frames": len(stills), "seconds": round(sum(result["seconds"] for result in results), 3)}
+        details |= {} if task.annotations is None else {"annotations": str(task.annotations)}
+        with durable.together():
+            with durable.replacing_output(output_place(task.output)) as out:
+                for still in stills:
+                    link_or_copy(scratch / f"{still.stem}.png", out / f"{still.stem}.png")
+            if task.annotations is not None:
+                with durable.replacing_output(durable.Output(task.annotations.expanduser(), "folder")) as out:
+                    _join_annotations([scratch / "truth" / still.stem for still in stills], out)
+            durable.write_json(sidecar_place(task.output).path, details)
     return {"output": task.output, **details}
 
 

@@ -276,13 +276,13 @@ def test_a_stream_is_labeled_by_a_head_in_the_words_of_the_model(tmp_path: Path)
 def test_what_does_not_fit_the_preparation_of_a_stream_is_one_clear_line(edges: Path, clip: Path, tmp_path: Path) -> None:
     labels, lines = write_model(tmp_path / "labels.safetensors", *CLASSES), write_model(tmp_path / "lines.safetensors", *LINES)
     for model, options, message in (
-        (lines, {"kind": "pose"}, "needs a keypoint detector for a live stream"),
+        (lines, {"to": "pose"}, "needs a keypoint detector for a live stream"),
         (lines, {"weights": tmp_path / "wheel"}, "only used with .*keypoint detector.* or .*backbone"),
-        (lines, {"head": tmp_path / "head"}, "does not read label maps"),
-        (lines, {"kind": "lines", "head": tmp_path / "head"}, "use only one of them"),
-        (labels, {"kind": "lines"}, "reads label maps, not drawings"),
-        (labels, {"head": tmp_path / "head", "labels": "ids"}, "has no effect with"),
-        (edges, {"kind": "lines"}, "detects edges itself"),
+        (lines, {"apply": tmp_path / "head"}, "does not read label maps"),
+        (lines, {"to": "lines", "apply": tmp_path / "head"}, "use only one of them"),
+        (labels, {"to": "lines"}, "reads label maps, not drawings"),
+        (labels, {"apply": tmp_path / "head", "label_encoding": "ids"}, "has no effect with"),
+        (edges, {"to": "lines"}, "detects edges itself"),
     ):
         with pytest.raises((ConfigError, InputError), match=message):
             live(model, str(clip), out=str(tmp_path / "out.mp4"), **options)

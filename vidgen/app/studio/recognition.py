@@ -14,7 +14,7 @@ from vidgen.media.imaging.conditions import resize_image
 from vidgen.media.imaging.label_maps import is_label_map
 from vidgen.media.label_colors import FootageError, UnknownColorError
 from vidgen.media.label_evidence import Reading, Regions
-from vidgen.media.label_recognition import LabelReader, sample_frames, table_beside
+from vidgen.media.label_recognition import LabelReader, UnknownIdsError, sample_frames, table_beside
 from vidgen.media.label_restoration import open_label_maps
 
 STREET_TABLE = labels.named("cityscapes_lanes")
@@ -48,6 +48,8 @@ def recognize_maps(path: Path) -> MapRecognition:
         classes = [reader.read(frame).clip(0)[:: max(1, len(frame.pixels) // _SAMPLED_ROWS)] for frame in frames]
     except FootageError:
         return MapRecognition(False)
+    except UnknownIdsError:
+        return MapRecognition(are_maps, "These label maps may show no street. Check their table." if are_maps else None)
     except InputError as error:
         return MapRecognition(are_maps, _if_maps(error) if isinstance(error, UnknownColorError) else None)
     objection = Reading(Regions.of(classes), STREET_TABLE).objection

@@ -67,7 +67,7 @@ def test_a_run_of_other_footage_is_only_replaced_on_request(capsys):
 
 
 def test_a_run_that_is_stopped_while_it_labels_leaves_no_shots_and_starts_again(monkeypatch):
-    def interrupt(*_):
+    def interrupt(*_, **__):
         raise KeyboardInterrupt
 
     with monkeypatch.context() as patch:

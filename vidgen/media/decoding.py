@@ -228,8 +228,6 @@ def _frames_from(
         with _opened(path, threads="AUTO") as (container, stream):
             if kind == "labels":
                 _check_lossless(paths.display(path), stream)
-            if stream.codec_context.name == "hevc" and not accepts_damage:  # this decoder would skip broken slices in silence
-                stream.codec_context.options["err_detect"] = "explode"
             if seeks and not _seek(container, stream, first_pts):
                 continue
             damage = None if accepts_damage else _Damage(paths.display(path), stream, kind, first_pts)

@@ -151,7 +151,7 @@ def _check_kind(path: Path) -> None:
     if kind is not None and path.is_file():
         raise InputError(f"{paths.display(path)}: is {kind}; a video, an image or a folder of images was expected")
     error = paths.foreign_kind(path)
-    if error is not None and path.is_file() and not video.is_video(path):
+    if error is not None and path.is_file():
         raise error
 
 

@@ -66,7 +66,7 @@ _FOREIGN_KINDS = {
     **dict.fromkeys((".heic", ".heif", ".avif", ".jxl"), ("images", "PNG or JPEG")),
     **dict.fromkeys((".cr2", ".cr3", ".nef", ".arw", ".dng", ".orf", ".rw2", ".raf"), ("raw images", "PNG or JPEG")),
     **dict.fromkeys((".cin", ".hdr", ".psd", ".svg", ".tga", ".jp2", ".pdf", ".eps"), ("images", "PNG or JPEG")),
-    **dict.fromkeys((".rm", ".rmvb", ".r3d", ".braw"), ("videos", ".mp4 or .mkv")),
+    **dict.fromkeys((".r3d", ".braw"), ("videos", ".mp4 or .mkv")),
 }
 
 

@@ -103,7 +103,7 @@ class FrameSink(ABC):
 
     def _stored_size(self, size: tuple[int, int]) -> tuple[int, int]:
         """One side grows, so that no detail is lost."""
-        return round(size[0] / min(self.stretch, 1)), round(size[1] * max(self.stretch, 1))
+        return (size[0], round(size[1] * self.stretch)) if self.stretch > 1 else (round(size[0] / self.stretch), size[1])
 
     def _recorded(self, pixels: np.ndarray) -> bytes:
         """Encode the frame that was just written."""

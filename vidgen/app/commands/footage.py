@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, Self
 
 from vidgen.errors import ConfigError, InputError
+from vidgen.system import file_types
 from vidgen.system.tasks import AllowTruncated, ClipTask, Cut, ImageRate, Task, VideoQuality
 
 if TYPE_CHECKING:
@@ -59,10 +61,10 @@ class FootageTask(Consent, Cut, ClipTask):
 
 
 def suffix_in_batch(clip: str, open_clip: Callable[[str], FrameSource], request: Request) -> str | None:
-    """The format for one of several clips. An .mp4 stays one, without being opened, so that a long list starts at once."""
+    """The format for one of several clips. An .mp4 or a photo is not opened, so that a long list starts at once."""
     from vidgen.media.planning import default_suffix
 
-    if clip.lower().endswith(".mp4"):
+    if clip.lower().endswith(".mp4") or Path(clip).suffix.lower() in file_types.IMAGES:
         return None
     try:
         return default_suffix(open_clip(clip), replace(request, allow_loss=True))

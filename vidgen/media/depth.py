@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 import zlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from fractions import Fraction
 from pathlib import Path
 
@@ -19,6 +19,8 @@ from vidgen.media import images, label_arrays, paths
 from vidgen.media.frames import open_source
 from vidgen.media.sources import Frame, FrameSource, cut_range
 from vidgen.system import durable
+
+MapReader = Callable[[Path | np.ndarray], np.ndarray]
 
 GRAY, CARLA, CARLA_BGR = "gray", "carla", "carla bgr"
 COLOR_MAPS = {name: getattr(cv2, f"COLORMAP_{name.upper()}") for name in ("inferno", "magma", "plasma", "viridis", "turbo", "jet")}
@@ -71,6 +73,16 @@ def read_map(source: Path | np.ndarray) -> np.ndarray:
     Raises:
         InputError: it cannot be read, or has another shape.
     """
+    pixels = read_channels(source)
+    return pixels if pixels.ndim == 2 else pixels[..., :3]
+
+
+def read_channels(source: Path | np.ndarray) -> np.ndarray:
+    """Read a map as `read_map` does, but with its alpha channel.
+
+    Raises:
+        InputError: it cannot be read, or has another shape.
+    """
     if isinstance(source, np.ndarray):
         name, stored = "`depth`", source
     else:
@@ -81,7 +93,7 @@ def read_map(source: Path | np.ndarray) -> np.ndarray:
     pixels = np.array(stored.squeeze())
     if not _is_one_map(pixels) or pixels.dtype.kind not in "buif" or not pixels.size:
         raise InputError(f"{name}: is {stored.dtype} {list(stored.shape)}; expected a depth map with a number for each pixel")
-    return pixels if pixels.ndim == 2 else pixels[..., :3]
+    return pixels
 
 
 def _is_one_map(pixels: np.ndarray) -> bool:
@@ -125,6 +137,14 @@ def to_numbers(pixels: np.ndarray, coloring: str) -> np.ndarray:
     return _pack(pixels if coloring == CARLA else pixels[..., ::-1]).astype(np.float32)
 
 
+def from_numbers(numbers: np.ndarray, coloring: str) -> np.ndarray:
+    """Return the colors, uint8 [H,W,3], that stand for numbers [H,W] in CARLA's code or in a color map."""
+    if coloring in COLOR_MAPS:
+        return cv2.applyColorMap(np.rint(numbers).clip(0, 255).astype(np.uint8), COLOR_MAPS[coloring])[..., ::-1].copy()
+    codes = np.rint(numbers).clip(0, 2**24 - 1).astype(np.int32)
+    return np.dstack([codes >> shift & 255 for shift in ((0, 8, 16) if coloring == CARLA else (16, 8, 0))]).astype(np.uint8)
+
+
 def _pack(pixels: np.ndarray) -> np.ndarray:
     low, middle, high = np.moveaxis(pixels.astype(np.int32), -1, 0)
     return low | middle << 8 | high << 16
@@ -164,17 +184,22 @@ def seems_upside_down(numbers: np.ndarray, sky: np.ndarray) -> bool:
 
 
 def open_depth(
-    where: str | Path | np.ndarray | Sequence[np.ndarray], *, start: str | None, end: str | None, frame_rate: Fraction
+    where: str | Path | np.ndarray | Sequence[np.ndarray],
+    *,
+    start: str | None,
+    end: str | None,
+    frame_rate: Fraction,
+    read: MapReader = read_map,
 ) -> FrameSource:
-    """Open the depth maps of a video, as `open_source` does; the pixels of its frames are those of `read_map`.
+    """Open the depth maps of a video, as `open_source` does; `read` gives the pixels of each file or array.
 
     Raises:
         InputError: there is nothing readable.
     """
     if not isinstance(where, str | Path):
-        return _DepthMaps("`depth`", _split_stack(where) if isinstance(where, np.ndarray) else where, paths.Cut(), frame_rate)
+        return _DepthMaps("`depth`", _split_stack(where) if isinstance(where, np.ndarray) else where, paths.Cut(), frame_rate, read)
     location, cut = paths.split_cut(paths.expanded(where))
-    files = _list_files(location)
+    files = list_files(location)
     if not files:
         try:
             source = open_source(where, kind="labels", start=start, end=end)
@@ -182,13 +207,11 @@ def open_depth(
         except LossyLabelsError:
             return open_source(where, start=start, end=end)
         return source
-    if len(files) == 1 and label_arrays.is_array(files[0]):
-        source = _DepthMaps(
-            paths.display(location), _split_stack(label_arrays.load(files[0])), cut.with_bounds(start, end), frame_rate
-        )
-        source.paths = tuple(files)
-        return source
-    return _DepthMaps(paths.display(location), files, cut.with_bounds(start, end), frame_rate)
+    is_stack = len(files) == 1 and label_arrays.is_array(files[0])
+    maps: Sequence[Path | np.ndarray] = _split_stack(label_arrays.load(files[0])) if is_stack else files
+    source = _DepthMaps(paths.display(location), maps, cut.with_bounds(start, end), frame_rate, read)
+    source.paths = source.paths or tuple(files)
+    return source
 
 
 def is_float_file(path: Path) -> bool:
@@ -196,7 +219,7 @@ def is_float_file(path: Path) -> bool:
     return label_arrays.is_array(path) or path.suffix.lower() in (".pfm", ".exr")
 
 
-def _list_files(location: str) -> list[Path]:
+def list_files(location: str) -> list[Path]:
     """List the images or arrays that a name stands for. Where floats lie beside their previews, only the floats count."""
     if os.path.lexists(location):
         found = paths.list_folder(Path(location)) if os.path.isdir(location) else [Path(location)]
@@ -215,9 +238,10 @@ def _split_stack(stored: np.ndarray) -> list[np.ndarray]:
 class _DepthMaps(FrameSource):
     """Files or arrays with one map each."""
 
-    def __init__(self, name: str, maps: Sequence[Path | np.ndarray], cut: paths.Cut, frame_rate: Fraction) -> None:
+    def __init__(self, name: str, maps: Sequence[Path | np.ndarray], cut: paths.Cut, frame_rate: Fraction, read: MapReader) -> None:
+        self._read = read
         self._maps = maps[slice(*cut_range(name, np.arange(len(maps)), 1 / frame_rate, cut))]
-        self.name, self.size = name, read_map(self._maps[0]).shape[:2]
+        self.name, self.size = name, read(self._maps[0]).shape[:2]
         self.time_base, self.frame_rate, self.num_frames = 1 / frame_rate, frame_rate, len(self._maps)
         self.paths = tuple(one for one in self._maps if isinstance(one, Path))
 
@@ -232,4 +256,4 @@ class _DepthMaps(FrameSource):
 
     def between(self, start: int, stop: int) -> Iterator[Frame]:
         for index, one in enumerate(self._maps[start:stop], start):
-            yield Frame(read_map(one), index, paths.display(one) if isinstance(one, Path) else f"{self.name} frame {index}")
+            yield Frame(self._read(one), index, paths.display(one) if isinstance(one, Path) else f"{self.name} frame {index}")

@@ -350,6 +350,41 @@ def read_depth(path: Path) -> np.ndarray:
     return varied[0]
 
 
+def read_alpha(path: Path) -> np.ndarray | None:
+    """Return the channel A of OpenEXR, [H,W]; None if there is none, or it is opaque.
+
+    Raises:
+        InputError: as for `read_header`.
+    """
+    with _opened(path) as file:
+        for part, spec in enumerate(_specs(path, file)):
+            if "A" in spec.channelnames:
+                place = spec.channelnames.index("A")
+                alpha = _pixels(path, file, part, [place], str(spec.channelformat(place)))[..., 0]
+                return alpha if (alpha != 1).any() or spec.nchannels == 1 else None
+    return None
+
+
+def rewrite_map(path: Path, original: Path, old: np.ndarray, new: np.ndarray) -> None:
+    """Copy an OpenEXR file, with a new map [H,W] in each channel that holds the old one.
+
+    Raises:
+        OutputError: the file cannot be written.
+    """
+    parts = []
+    with _opened(original) as file:
+        for part, own in enumerate(_specs(original, file)):
+            channels = {}
+            for place, name in enumerate(own.channelnames):
+                stored = _pixels(original, file, part, [place], str(own.channelformat(place)))[..., 0]
+                channels[name] = new.astype(stored.dtype) if np.array_equal(stored, old, equal_nan=True) else stored
+            spec, values = _part(own, _stored(own), own, channels, own.get_string_attribute("name"), Inheritance())
+            if own.get_string_attribute("compression") not in _LOSSLESS:
+                spec["compression"] = "zip"
+            parts.append((spec, values))
+    _write_parts(path, EXR, parts)
+
+
 def _attributes(spec: Any) -> dict[str, Any]:
     """The attributes that describe the picture, and not how it is stored."""
     found = {item.name: item for item in spec.extra_attribs if isinstance(item.name, str)}

@@ -85,13 +85,11 @@ class Task(Settings):
     Attributes:
         examples: complete command lines.
         heading: help heading for the options of a section; None lists them with the command's options.
-        former: option names in functions and ledgers of vidgen 0.2, with their current names.
     """
 
     model_config = pydantic.ConfigDict(alias_generator=lambda name: name.removesuffix("_"), populate_by_name=True)
     examples: ClassVar[str] = ""
     heading: ClassVar[str | None] = None
-    former: ClassVar[Mapping[str, str]] = {}
 
     def __init__(self, **options: Any) -> None:
         """Check the options.
@@ -103,11 +101,6 @@ class Task(Settings):
             super().__init__(**options)
         except pydantic.ValidationError as error:
             raise _refusal(error, type(self)) from None
-
-    @classmethod
-    def of(cls, **options: Any) -> Self:
-        """Create a task from options with current names or those of vidgen 0.2."""
-        return cls(**{cls.former.get(name, name): value for name, value in options.items()})
 
     @classmethod
     def options(cls) -> dict[str, FieldInfo]:
@@ -379,8 +372,6 @@ class ClipTask(Batch):
     such a task for each clip and provides batches, workers and clusters.
     """
 
-    former: ClassVar = {"inputs": "clips", "inputs_list": "inputs", "gpus": "gpus_per_worker"}
-
     clips: Annotated[Clips, Argument("[CLIP]...", several="all", decides=False)] = ()
     """Input clips."""
     out: Annotated[Source | None, Option("PATH", "-o", several="all", decides=False)] = None
@@ -418,6 +409,10 @@ class ClipTask(Batch):
     def replaces_copies(self) -> bool:
         """Whether an output that is a mere copy of the clip counts as missing, even with `skip_existing`."""
         return False
+
+    def clips_at(self, where: str) -> list[Path] | None:
+        """List the clips that an input names, if the task reads other files than footage."""
+        return None
 
     def reads_label_maps(self) -> bool:
         """Whether a folder of clips stands for the label maps that lie beside them."""

@@ -6,32 +6,43 @@ import logging
 import time
 from collections.abc import Mapping, Sequence
 from fractions import Fraction
-from typing import TYPE_CHECKING, Any, Literal
+from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 from vidgen.app.commands.footage import FootageTask
+from vidgen.app.commands.maps import KindTask
+from vidgen.errors import ConfigError, InputError, printable
 from vidgen.system import durable, progress
-from vidgen.system.tasks import Open, Share, Threads, Unused, unused_rate
+from vidgen.system.tasks import Open, Option, Share, Source, Threads, Unused, unused_rate
 
 if TYPE_CHECKING:
     from vidgen.editing.deflickering.clips import Measured
     from vidgen.editing.deflickering.drift import Drift
     from vidgen.evaluation.report import Finding
     from vidgen.media.frames import FrameSource
+    from vidgen.media.maps import MapKind, Maps
 
 log = logging.getLogger(__name__)
 
 
-class Deflicker(FootageTask):
+class Deflicker(FootageTask, KindTask):
     """Steady the brightness, color and texture of a video.
 
     Removes pulsing light, and flicker from filters or image models that change each frame separately. Cuts, sound and sharpness are
     preserved.
+
+    Label maps, depth and mattes are steadied along the motion of their footage, and keep their format.
     """
 
-    examples = "vidgen deflicker clip.mp4\nvidgen deflicker street.mp4 -o steady.mp4 --strength 0.7"
+    examples = (
+        "vidgen deflicker clip.mp4\n"
+        "vidgen deflicker street.mp4 -o steady.mp4 --strength 0.7\n"
+        "vidgen deflicker labels.mkv --kind labels --source real.mp4"
+    )
     mark = "-steady"
 
     open_: Open = False
+    source: Annotated[Source | None, Option("INPUT", several="each")] = None
+    """The footage that label maps, depth or mattes belong to."""
     strength: Share = 1.0
     """How much of the flicker to remove."""
     color_drift: Literal["auto", "remove", "keep"] = "auto"
@@ -39,8 +50,28 @@ class Deflicker(FootageTask):
     threads: Threads = None
 
     def unused(self) -> Unused:
-        """The rate of folders."""
-        return unused_rate(self.clip)
+        """The rate of folders, and what belongs to the other kind of input."""
+        yield from unused_rate(self.clip)
+        yield ("on pictures", ("source",)) if self.map_kind is None else ("on maps", ("color_drift", "allow_truncated"))
+
+    def placed(self) -> Deflicker:
+        """Set the default output. That of maps has their own format."""
+        if self.map_kind is None:
+            return super().placed()
+        from vidgen.media.map_writing import default_output
+
+        return self.changed(out=default_output(self.clip, self._open_maps(self.map_kind)[0], self.mark))
+
+    def fitting_suffix(self, clip: str) -> str | None:
+        """Maps keep their own format in a batch too."""
+        from vidgen.media.map_writing import own_suffix
+        from vidgen.media.maps import are_label_maps, open_maps
+
+        kind = self.map_kind or ("labels" if self.kind is None and not clip.endswith(".mp4") and are_label_maps(clip) else None)
+        try:
+            return super().fitting_suffix(clip) if kind is None else own_suffix(open_maps(clip, kind))
+        except InputError:  # it fails in its turn
+            return None
 
     def open(self, clip: str) -> FrameSource:
         """Open a clip, with the overscan of OpenEXR if its result can hold that."""
@@ -52,23 +83,54 @@ class Deflicker(FootageTask):
 
     def places(self) -> list[durable.Output]:
         """The steady clip."""
-        from vidgen.media.frames import output_place
+        from vidgen.media import map_writing, sinks
 
-        return [output_place(self.output)]
+        return [sinks.output_place(self.output)] if self.map_kind is None else map_writing.output_places(self.clip, self.output)
 
     def to_text(self, result: Mapping[str, Any]) -> str | None:
         """The video, and how steady it was and is."""
         from vidgen.app.commands.answers import written_video
 
         video = written_video(result)
-        if video is None:
-            return None
+        if video is None or "steadiness" not in result:
+            return video
         before, after = ("-" if points is None else f"{points:.0f}" for points in result["steadiness"].values())
         left = f"; still found: {', '.join(result['left'])}" if result["left"] else ""
         return f"{video}\nsteadiness {before} before, {after} after{left}"
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Deflicker the clip."""
+        kind = self.for_inputs().map_kind  # a batch may mix pictures and label maps
+        return self._steady_pictures(claim) if kind is None else self._steady_maps(kind, claim)
+
+    def _open_maps(self, kind: MapKind) -> tuple[Maps, FrameSource]:
+        """Open the maps and their footage, whose frame rate they take if they have none."""
+        from vidgen.media.frames import folder_rate, open_source
+        from vidgen.media.maps import NOUNS, open_maps
+
+        if self.source is None:
+            raise ConfigError(f"{printable(self.clip)}: steadying {NOUNS[kind]} needs their footage as `source`")
+        if self.clip == "-":
+            raise ConfigError(f"{NOUNS[kind]} cannot be read from standard input", hint="save them in a file")
+        footage = open_source(self.source, start=self.start, end=self.end, frame_rate=folder_rate(self.fps))
+        rate = footage.frame_rate if self.fps is None else folder_rate(self.fps)
+        return open_maps(self.clip, kind, start=self.start, end=self.end, frame_rate=rate), footage
+
+    def _steady_maps(self, kind: MapKind, claim: durable.Claim) -> dict[str, Any]:
+        from vidgen.editing.map_steadying.clips import steadied
+        from vidgen.media.map_writing import write_maps
+        from vidgen.system import cpus
+
+        cpus.limit(self.threads)
+        started = time.monotonic()
+        maps, footage = self._open_maps(kind)
+        source = maps.source
+        values = progress.follow(steadied(maps, footage, self.strength), f"steadying {source.name}", source.count())
+        write_maps(self.clip, maps, values, self.output, self.request(), claim)
+        seconds = round(time.monotonic() - started, 1)
+        return {"output": self.output, "kind": kind, "frames": source.count(), "size": list(source.size), "seconds": seconds}
+
+    def _steady_pictures(self, claim: durable.Claim) -> dict[str, Any]:
         from vidgen.editing.deflickering.clips import deflicker
         from vidgen.evaluation.inspection import inspect_video
         from vidgen.media.frames import open_source

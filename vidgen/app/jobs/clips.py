@@ -170,7 +170,7 @@ def relative_name(place: str, root: str) -> str:
 
 def stem_of(place: str, name: str) -> str:
     """The name of a clip without its file suffix. Folders have no suffix, even if their name has a dot."""
-    has_suffix = place.lower().endswith(_FRAME_SUFFIXES) and not os.path.isdir(place)
+    has_suffix = place.lower().endswith((*_FRAME_SUFFIXES, ".npy", ".npz")) and not os.path.isdir(place)
     return os.path.splitext(name)[0] if has_suffix else name
 
 

@@ -121,5 +121,7 @@ def _float_clips(folder: Path) -> list[Path]:
 def _name_of(clip: Path) -> str:
     """The name of a clip without its suffix or cut. Folders have no suffix, even if their name has a dot."""
     path = Path(paths.split_cut(os.fspath(clip))[0])
-    has_suffix = not path.is_dir() and (images.is_image(path) or video.is_video(path) or images.is_animation_name(path))
+    has_suffix = not path.is_dir() and (
+        is_float_file(path) or images.is_image(path) or video.is_video(path) or images.is_animation_name(path)
+    )
     return path.stem if has_suffix else path.name

@@ -10,7 +10,6 @@ from vidgen.app.jobs.clips import mark_further_output, marked, names_file, parse
 from vidgen.app.jobs.inputs import declared_inputs, files_of, list_clips
 from vidgen.errors import ConfigError
 from vidgen.media import paths
-from vidgen.media.frames import list_sources
 from vidgen.system import durable
 from vidgen.system.tasks import ClipTask, Result, Task, Workers
 
@@ -65,7 +64,7 @@ def _outputs_of_variant(task: ClipTask, mark: str) -> dict[str, str]:
 def _has_several(task: ClipTask) -> bool:
     if task.fills_folder is not None:
         return task.fills_folder
-    return task.inputs is not None or len(task.clips) > 1 or len(list_sources(task.clip)) > 1 or bool(_clips_in_folder(task))
+    return task.inputs is not None or len(task.clips) > 1 or len(list_clips(task, task.clip)) > 1 or bool(_clips_in_folder(task))
 
 
 def _clips_in_folder(task: ClipTask) -> list[Path]:

@@ -59,7 +59,7 @@ def with_descriptions(files: Sequence[Path]) -> Iterator[Path]:
 
 def list_clips(task: ClipTask, where: str) -> list[Path]:
     """List the clips that one input of a task names. In a folder, label maps take the place of their clips if it reads those."""
-    clips = list_sources(where)
+    clips = task.clips_at(where) or list_sources(where)
     location = paths.split_cut(where)[0]
     if not os.path.isdir(paths.expanded(location)) or clips == [Path(paths.expanded(where))]:
         return clips

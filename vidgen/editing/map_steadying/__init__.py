@@ -1,0 +1,1 @@
+"""Steadies label maps, depth and mattes along the flow of their footage."""

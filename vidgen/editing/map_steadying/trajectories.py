@@ -1,0 +1,134 @@
+"""Follows each pixel of a frame into the frames before and after it, along the flow of the footage.
+
+Source: Sundaram, Brox, Keutzer, "Dense Point Trajectories by GPU-accelerated Large Displacement Optical Flow", ECCV 2010: flows are
+chained, and a trajectory ends where forward and backward flow disagree.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from itertools import pairwise
+from typing import TypeVar
+
+import cv2
+import numpy as np
+
+from vidgen.media.imaging.cuts import are_unrelated
+from vidgen.media.imaging.motion import FlowField, confidence, fine_flow, reduced, resized_flow
+
+Item = TypeVar("Item")
+
+FLOW_HEIGHT = 540
+"""Larger footage is reduced to this height for its flow."""
+_COLOR_LEVELS = 16
+"""The difference in color at which a match has 60 % of its weight. Noise and compression stay well below it."""
+
+
+@dataclass
+class Station:
+    """A map, and what links it to its neighbors. All but the map has half the size for flow, at which the flow is found.
+
+    Attributes:
+        values: [H,W].
+        colors: of the footage, uint8 [h,w,3].
+        forward, backward: flow into the next and the previous frame; None at the ends of a shot.
+    """
+
+    values: np.ndarray
+    colors: np.ndarray
+    forward: FlowField | None = None
+    backward: FlowField | None = None
+
+
+@dataclass(frozen=True)
+class Neighbor:
+    """Another frame, as seen from the center of a window.
+
+    Attributes:
+        offset: its distance in frames; negative for the past.
+        flow: chained, from the center into it, [h,w,2].
+        trust: how sure each pixel is to show the same point there, [h,w] in 0..1.
+    """
+
+    offset: int
+    station: Station
+    flow: np.ndarray
+    trust: np.ndarray
+
+    def sample(self, image: np.ndarray, interpolation: int = cv2.INTER_LINEAR) -> np.ndarray:
+        """Pull an image of this frame, of any size, onto the center."""
+        flow = self.flow if image.shape[:2] == self.trust.shape else resized_flow(self.flow, image.shape[:2])
+        return _pulled(image, flow, interpolation)
+
+
+_LIKENESS = np.exp(-0.5 * np.square(np.arange(256, dtype=np.float32) / _COLOR_LEVELS))
+
+
+def _pulled(image: np.ndarray, flow: np.ndarray, interpolation: int = cv2.INTER_LINEAR) -> np.ndarray:
+    return cv2.remap(image, flow, None, interpolation | cv2.WARP_RELATIVE_MAP, borderMode=cv2.BORDER_REPLICATE)
+
+
+def linked(
+    maps: Iterable[np.ndarray], footage: Iterable[np.ndarray], estimate: Callable[..., np.ndarray] = fine_flow
+) -> Iterator[Station]:
+    """Yield the station of each map, with both of its links; the footage is uint8 [H,W,3] of any size."""
+    last: tuple[Station, np.ndarray] | None = None
+    for values, frame in zip(maps, footage, strict=True):
+        pixels = reduced(frame, FLOW_HEIGHT)
+        station = Station(values, reduced(pixels, max(1, len(pixels) // 2)))
+        if last is not None:
+            earlier, earlier_pixels = last
+            if not are_unrelated(earlier.colors, station.colors):
+                flows = estimate(earlier_pixels, pixels), estimate(pixels, earlier_pixels)
+                forward, backward = (resized_flow(flow, station.colors.shape[:2]) for flow in flows)
+                earlier.forward = FlowField(forward, confidence(forward, backward))
+                station.backward = FlowField(backward, confidence(backward, forward))
+            yield earlier
+        last = station, pixels
+    if last is not None:
+        yield last[0]
+
+
+def windows(items: Iterable[Item], radius: int) -> Iterator[tuple[list[Item], Item, list[Item]]]:
+    """Yield each item between those before and after it, both with the nearest first."""
+    past: deque[Item] = deque(maxlen=radius)
+    waiting: deque[Item] = deque()
+
+    def advance() -> tuple[list[Item], Item, list[Item]]:
+        center = waiting.popleft()
+        window = list(past), center, list(waiting)
+        past.appendleft(center)
+        return window
+
+    for item in items:
+        waiting.append(item)
+        if len(waiting) > radius:
+            yield advance()
+    while waiting:
+        yield advance()
+
+
+def neighbors(past: Sequence[Station], center: Station, future: Sequence[Station]) -> Iterator[Neighbor]:
+    """Yield the frames of a window that belong to the shot of its center."""
+    for direction, stations in ((-1, past), (1, future)):
+        path = None
+        for distance, (here, there) in enumerate(pairwise([center, *stations]), 1):
+            step = here.forward if direction > 0 else here.backward
+            if step is None:
+                break
+            path = step if path is None else _chained(path, step)
+            difference = cv2.cvtColor(cv2.absdiff(_pulled(there.colors, path.flow), center.colors), cv2.COLOR_RGB2GRAY)
+            yield Neighbor(direction * distance, there, path.flow, cv2.LUT(difference, _LIKENESS) * path.confidence)
+
+
+def _chained(path: FlowField, step: FlowField) -> FlowField:
+    return FlowField(path.flow + _pulled(step.flow, path.flow), path.confidence * _pulled(step.confidence, path.flow))
+
+
+def trust_at(others: Sequence[Neighbor], rows: np.ndarray, columns: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
+    """Return the trust of each neighbor at some pixels of a map of this (height, width), [K,N]."""
+    height, width = others[0].trust.shape
+    places = rows * height // size[0] * width + columns * width // size[1]
+    return np.stack([other.trust.take(places) for other in others])

@@ -6,13 +6,14 @@ import importlib
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
+    from vidgen.evaluation.map_scores.measuring import evaluate_maps
     from vidgen.evaluation.measure import evaluate
     from vidgen.evaluation.model_comparison import compare_models
     from vidgen.evaluation.report import Report, read_reports
     from vidgen.evaluation.sentences import answer
     from vidgen.evaluation.standings import rank_videos
 
-__all__ = ["Report", "answer", "compare_models", "evaluate", "rank_videos", "read_reports"]
+__all__ = ["Report", "answer", "compare_models", "evaluate", "evaluate_maps", "rank_videos", "read_reports"]
 
 _HOMES = {
     "Report": "report",
@@ -20,6 +21,7 @@ _HOMES = {
     "compare_models": "model_comparison",
     "rank_videos": "standings",
     "evaluate": "measure",
+    "evaluate_maps": "map_scores.measuring",
     "read_reports": "report",
 }
 

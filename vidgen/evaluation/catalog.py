@@ -82,6 +82,7 @@ _NEEDS: dict[Need, str] = {
     "segmenter": "segmenter",
     "labels": "source or label_maps",
     "styles": "styles",
+    "maps": "kind",
 }
 
 
@@ -108,7 +109,7 @@ def _needed_weights(name: str) -> list[str]:
 def missing_inputs(name: str, available: frozenset[Need] = frozenset()) -> list[str]:
     """Names of the inputs that a metric lacks."""
     missing = METRICS[name].needs - available
-    if len(missing) > 1:
+    if len(missing - {"maps"}) > 1:
         missing -= {"reference"}  # everything else that it needs has motion
     return [words for need, words in _NEEDS.items() if need in missing]
 

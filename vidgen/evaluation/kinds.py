@@ -63,6 +63,7 @@ _CHANGING_OBJECTS = "objects change"
 OBJECT_CHANGE = "object_change"
 MELTING = "melting"
 DRIFT = "drift"
+CLASS_FLICKER, DEPTH_FLICKER, MATTE_FLICKER, FROZEN_MAP = "class_flicker", "depth_flicker", "matte_flicker", "frozen_map"
 KINDS = {
     "brightness_flicker": FaultKind(
         "flicker", "Brightness flickers {where} by {amount:.1f} levels of 255", _LEVELS, _half_at(4), remedy="deflicker"
@@ -186,6 +187,33 @@ KINDS = {
         apart=_CHANGING_OBJECTS,
     ),
     OBJECT_CHANGE: FaultKind("changing object", "{object} changes {how}", "CIELAB", _half_at(5), apart=_CHANGING_OBJECTS),
+    CLASS_FLICKER: FaultKind(
+        "flickering class",
+        "Labels flicker {where}: {amount:.0%} of that class comes or goes in a frame",
+        "share of the class",
+        _half_at(0.2),
+        min_frames=2,
+        remedy="deflicker",
+    ),
+    DEPTH_FLICKER: FaultKind(
+        "flickering depth",
+        "Depth flickers {where} by {amount:.0%} of its range",
+        "share of the range",
+        _half_at(0.03),
+        min_frames=1,
+        remedy="deflicker",
+    ),
+    MATTE_FLICKER: FaultKind(
+        "flickering matte",
+        "The matte flickers {where}: {amount:.0%} of it comes or goes in a frame",
+        "share of the matte",
+        _half_at(0.1),
+        min_frames=2,
+        remedy="deflicker",
+    ),
+    FROZEN_MAP: FaultKind(
+        "frozen maps", "The maps stand still for {frames} while the scene moves", "share", _always(1), min_frames=2
+    ),
     "identity_change": FaultKind(
         "identity change", "The subject {where} turns into something else", "cosine distance", _always(1), apart=_CHANGING_OBJECTS
     ),

@@ -11,10 +11,11 @@ import re
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import Executor
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, fields, replace
 from fractions import Fraction
 from functools import partial
 from pathlib import Path
+from typing import Literal
 
 import cv2
 import numpy as np
@@ -26,11 +27,14 @@ from vidgen.errors import ConfigError
 from vidgen.evaluation.ahead import Ahead, look_ahead, workers
 from vidgen.evaluation.catalog import DOWNLOADING_METRICS, WEIGHTS, missing_inputs, named_metrics
 from vidgen.evaluation.catalog import list_metrics as list_metrics
+from vidgen.evaluation.colorization import ColorizationMeter
 from vidgen.evaluation.compare import compare_reports, rank
 from vidgen.evaluation.findings import Finder
 from vidgen.evaluation.inputs import FramesLike, Inputs, is_set, name_of, open_set, pixels_of, place_of, resampled
 from vidgen.evaluation.kinds import MELTING
 from vidgen.evaluation.look import LOOK_METRICS, LookMeter
+from vidgen.evaluation.map_scores.measuring import evaluate_maps
+from vidgen.evaluation.map_scores.options import MapOptions
 from vidgen.evaluation.metrics import temporal
 from vidgen.evaluation.metrics.features import MIN_SIDE, FeatureMeter, feature_scores
 from vidgen.evaluation.metrics.fidelity import AlignmentMeter, FidelityMeter, fidelity_scores
@@ -61,6 +65,7 @@ from vidgen.media import labels as label_tables
 from vidgen.media.arrays import ValueRange, holds_ids, is_in_memory
 from vidgen.media.frames import open_source
 from vidgen.media.labels import LabelTable
+from vidgen.media.maps import are_label_maps
 from vidgen.models.networks.feature_distance import unit_features
 from vidgen.models.networks.feature_maps import LITE0
 from vidgen.models.weights import hub
@@ -70,7 +75,7 @@ from vidgen.system import durable, progress
 
 log = logging.getLogger(__name__)
 
-SLOW_METRICS = {"tof_farneback"}
+SLOW_METRICS = {"tof_farneback", "cdc", "mabd"}
 NAMED_ONLY_METRICS = {"video_fid", *LOOK_METRICS}
 """They need a download, or not every file of their network gives them, so even "all" leaves them out."""
 VERDICT_NETWORKS = {LITE0}
@@ -119,6 +124,7 @@ def evaluate(
     assumed_fps: Fraction | float | None = None,
     protocol: ProtocolName | None = None,
     formula: int = LATEST_FORMULA,
+    kind: Literal["pictures", "labels", "depth", "matte"] | None = None,
 ) -> Report:
     """Measure the quality of a video.
 
@@ -173,6 +179,8 @@ def evaluate(
             (flickering and consistencies) or "vid2vid" (FID). `report.provenance.protocol` lists what still differs.
         formula: the version of the steadiness, with the consistency and the motion that belong to it. Version 2 counts fast
             motion as unrest; choose it to compare with scores that were stored with it.
+        kind: what `result` holds; by default pictures, unless a path holds lossless label maps. Maps get the scores of
+            `vidgen.evaluation.evaluate_maps`, which has further options.
 
     Raises:
         InputError: inputs cannot be read, or differ in length, shape or frame rate.
@@ -181,6 +189,12 @@ def evaluate(
         flow.errors.FlowError: the engine cannot be used.
     """
     options = Options(**{name: value for name, value in locals().items() if name != "result"}).following_protocol()
+    if kind is None and isinstance(result, str | Path) and are_label_maps(result):
+        log.info("%s: read as label maps; if they are pictures, add `kind` pictures", name_of(result))
+        kind = "labels"
+    if kind not in (None, "pictures"):
+        shared = {name: getattr(options, name) for name in (field.name for field in fields(MapOptions)) if hasattr(options, name)}
+        return evaluate_maps(result, compare=compare, **shared | {"kind": kind})
     gates = [Gate.parse(text) for text in options.fail_if]
     if compare and fps is None and compare_fps is None:
         files = [each for each in (result, *compare.values()) if isinstance(each, str | Path) and str(each) != "-"]
@@ -560,6 +574,7 @@ class _Evaluator:
             SegmentationMeter(None if self.segmenting is None else self.segmenting.network, self.chosen),
             AlignmentMeter(),
             LookMeter(self.chosen),
+            ColorizationMeter(self.chosen),
         ]
         return meters, begin
 

@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
+from typing import Literal
 
 from vidgen.errors import ConfigError
 from vidgen.evaluation.catalog import named_metrics
@@ -65,6 +66,7 @@ class Options:
     layout: str | None = None
     value_range: ValueRange | None = None
     assumed_fps: Fraction | float | None = None
+    kind: Literal["pictures", "labels", "depth", "matte"] | None = None
     protocol: ProtocolName | None = None
     formula: int = LATEST_FORMULA
 

@@ -111,6 +111,7 @@ class MetricValue(_Part):
     skipped: NonNegativeInt = Field(description="number of others that could not be used")
     reason: str | None = None
     note: str | None = Field(default=None, description="how far to trust the value")
+    follows: str | None = Field(default=None, description="of a score of maps: the program whose values it gives")
     deviation: FiniteFloat | None = Field(default=None, description="standard deviation over random subsets of the samples")
 
     @staticmethod
@@ -187,6 +188,7 @@ class Finding(_Part):
     heat: list[Annotated[str, Field(pattern="^[0-9]{1,999}$")]] = Field(
         description="rows of a coarse map of the worst frame, from 0 (not here) to 9", min_length=1, max_length=999
     )
+    clip: str | None = Field(default=None, description="of pooled maps: the name of the clip that has it")
     object_id: int | None = Field(default=None, description="of a changing object: its id in `objects`")
     colors: list[str] | None = Field(default=None, description="its old and its new color", min_length=2, max_length=2)
     changes: list[str] | None = Field(default=None, description="of a drift: what changes, the largest change first", max_length=9)
@@ -268,6 +270,14 @@ class Inspection(_Part):
     consistency_withheld: str | None = Field(default=None, description="why there is no consistency, although it was measured")
     drift_withheld: str | None = Field(default=None, description="why there is no drift, although it was measured")
     lacks_network: bool = Field(default=False, description="whether the consistency was left out since DINOv2 was not downloaded")
+
+
+class MapDetails(_Part):
+    """What belongs to the scores of label maps, depth or mattes."""
+
+    kind: Literal["labels", "depth", "matte"]
+    classes: dict[str, dict[str, float]] = Field(description="for tc and miou: the IoU of each class, by its name")
+    clips: dict[str, dict[str, float | None]] = Field(description="of a pooled data set: the scores of each clip, by its name")
 
 
 class Difference(_Part):
@@ -380,6 +390,7 @@ class Report(_Part):
     findings: list[Finding] = Field(default_factory=list, description="the most severe first; empty for a clean video")
     objects: list[FollowedObject] | None = Field(default=None, description="absent without label maps or instance maps")
     inspection: Inspection | None = Field(default=None, description="absent if findings were not looked for")
+    maps: MapDetails | None = Field(default=None, description="absent for pictures")
     cuts: list[int] = Field(default_factory=list, description="frames at which the reference, or else the video, changes scene")
     faults: list[str] = Field(
         default_factory=list,
@@ -512,7 +523,7 @@ class Report(_Part):
             if provenance.own_size is not None:
                 line += ", scaled down from {1}x{0}".format(*provenance.own_size) if is_scaled else ", the full size"
             names = set(map(base_of, self.metrics)) & METRICS.keys()
-            if any("reference" in METRICS[name].needs for name in names):
+            if provenance.flow and any("reference" in METRICS[name].needs for name in names):
                 line += f", with the flow of the {provenance.flow_from} by {provenance.flow}"
             lines.append(f"{line}.")
             if is_scaled and self.has_reduced_fidelity:

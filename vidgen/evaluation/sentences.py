@@ -28,6 +28,8 @@ _BETWEEN_OUTLINES_UNCHECKED = f"motion that the labels do not show, such as the 
 
 def answer(report: Report) -> list[str]:
     """At most `MAX_LINES` sentences, the conclusion first; none if the video was not inspected."""
+    if report.maps is not None:
+        return _answer_on_maps(report)
     inspection = report.inspection
     if inspection is None:
         return []
@@ -51,6 +53,22 @@ def answer(report: Report) -> list[str]:
     return [_conclusion(report, inspection), *lines[:room], *limits, *closing]
 
 
+def _answer_on_maps(report: Report) -> list[str]:
+    groups = report.grouped_findings()
+    maps = _counted(report.provenance.num_frames, "map")
+    if report.reasons:
+        conclusion = f"Do not trust these scores: {'; '.join(report.reasons)}."
+    elif report.findings:
+        verdict = "Mostly steady" if are_slight(report.findings) else "Not steady"
+        conclusion = f"{verdict}: {_counted(len(report.findings), 'finding')} in {maps}."
+    else:
+        conclusion = f"No flicker found in {maps}." if report.provenance.flow else f"Finding flicker in {maps} needs their footage."
+    lines = [(f"{printable(first.clip)}: " if first.clip else "") + sentence(first, len(others)) for first, *others in groups]
+    if len(lines) >= MAX_LINES:
+        lines[MAX_LINES - 2 :] = [f"Also: {', '.join(group[0].title for group in groups[MAX_LINES - 2 :])}."]
+    return [conclusion, *lines, *(f"Note: {remark}." for remark in report.verdict.remarks)]
+
+
 def caveats(report: Report) -> list[str]:
     """Say what the scores leave out of the findings, and whether objects were left unchecked."""
     lines = _beyond_the_score(report)
@@ -66,6 +84,8 @@ def caveats(report: Report) -> list[str]:
 def remedy(report: Report, video: str) -> list[str]:
     """A sentence with the command that mends some of the findings; none if no command does."""
     mended = [finding for finding in report.findings if finding.remedy]
+    if mended and report.maps is not None:
+        return ["To reduce the flicker, give the maps and their footage to vidgen deflicker."]
     titles = " and ".join(dict.fromkeys(finding.title for finding in mended))
     return [printable(f"To reduce the {titles}: vidgen {mended[0].remedy} {quoted(Path(video))}")] if mended else []
 
@@ -198,7 +218,11 @@ def _against_reference(report: Report, inspection: Inspection) -> list[str]:
 
 def _where(finding: Finding) -> str:
     if finding.label is not None:
-        return f"on the {printable(finding.label)}"
+        return (
+            f"on {printable(finding.label)}"
+            if finding.label.startswith(("class ", "color "))
+            else f"on the {printable(finding.label)}"
+        )
     heat = finding.heat_map()
     places = (np.argwhere(heat >= heat.max() / 2) + 0.5) / heat.shape
     if finding.area > _WIDE_AREA or places.std(axis=0).min() > _WIDE_DEVIATION:

@@ -113,14 +113,14 @@ def merit(key: str, value: float) -> float:
 
 
 def protocol_means(reports: Iterable[Report]) -> dict[str, float | None]:
-    """Average each score of a protocol over all videos, as its paper reports a data set; None if a video lacks the score."""
-    protocols = [(report, find_protocol(used.name)) for report in reports if (used := report.provenance.protocol)]
+    """Average the scores of a protocol, and CDC and MABD, over all videos, as papers do; None if a video lacks the score."""
+    papers = [(report, used and find_protocol(used.name)) for report in reports for used in [report.provenance.protocol]]
     means: dict[str, float | None] = {}
-    for key in dict.fromkeys(key for report, _ in protocols for key in report.metrics):
-        values = [value for report, _ in protocols if (value := report.get(key)) is not None]
+    for key in dict.fromkeys(key for report, paper in papers for key in report.metrics if paper or key in ("cdc", "mabd")):
+        values = [value for report, _ in papers if (value := report.get(key)) is not None]
         means[key] = None
-        if len(values) == len(protocols):
-            weights = [report.metrics[key].n if base_of(key) in paper.pooled else 1 for report, paper in protocols]
+        if len(values) == len(papers):
+            weights = [report.metrics[key].n if paper and base_of(key) in paper.pooled else 1 for report, paper in papers]
             means[key] = float(np.average(values, weights=weights))
     return means
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import uuid
+from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import Any
 
@@ -13,6 +14,9 @@ from torch import Tensor
 
 from vidgen.errors import ConfigError, InputError, MissingExtraError, install_hint
 from vidgen.evaluation.look import look_distance_of_moments, look_tokens
+from vidgen.evaluation.map_scores.measuring import measure_clip
+from vidgen.evaluation.map_scores.options import MAP_METRICS, MapOptions
+from vidgen.evaluation.map_scores.tallies import MeanIou, Tally
 from vidgen.evaluation.measure import evaluate
 from vidgen.evaluation.metrics.score import METRICS, base_of
 from vidgen.evaluation.report import DINO_SCORES, INSPECTED_SCORES, MetricValue
@@ -199,6 +203,76 @@ class LookDistance(_Sums):
                 rows = torch.nn.functional.pad(look_tokens([frame]).double(), (1, 0), value=1)
                 moments += rows.T @ rows
         return moments
+
+
+class MapScore(_Sums):
+    """A score of label maps, depth or mattes, pooled over all clips since `reset` as its authors pool a data set.
+
+    Args:
+        name: "tc", "mvc8", "mvc16" or "miou" for class ids; "opw", "rtc", "tcc" or "abs_rel" for depth; "warp_error", "dtssd" or
+            "mad" for alpha from 0 to 1.
+        num_classes: ids are below this. The id 255 belongs to no class.
+        value_range: the values of black and white in footage of floats.
+        options: further keywords of `vidgen.evaluation.evaluate_maps`, such as `{"flow": "learned"}`.
+        kwargs: those of `torchmetrics.Metric`.
+
+    Raises:
+        ConfigError: there is no such score.
+    """
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        num_classes: int = 255,
+        value_range: ValueRange = (-1, 1),
+        options: dict[str, Any] | None = None,
+        **kwargs: Any,
+    ) -> None:
+        super().__init__(**kwargs)
+        kinds = {key: kind for kind, scores in MAP_METRICS.items() for key in scores if key != "frozen_maps"}
+        if name not in kinds:
+            raise ConfigError(f"no score of maps is called {name!r}; choose one of {', '.join(kinds)}")
+        self.name, self._num_classes = name, num_classes
+        self._options = {"kind": kinds[name], "metrics": name, "value_range": value_range, **(options or {})}
+        self._is_iou, self._state_name = name in ("tc", "miou"), f"{name} sums"
+        self._add_sum(self._state_name, *((3, num_classes) if self._is_iou else (2,)))
+
+    def update(self, preds: Clips, target: Clips | None = None, footage: Clips | None = None) -> None:
+        """Measure maps, [B,T,H,W] or a list of [T,H,W], with their truth in that form, or their footage [B,T,3,H,W], or both.
+
+        Raises:
+            InputError: the batches do not match, or an id is too high. Nothing of them is counted then.
+            ConfigError: the score lacks its footage or truth.
+        """
+        if len(preds) == 0 or any(other is not None and len(other) != len(preds) for other in (target, footage)):
+            raise InputError("preds, target and footage: expected the same number of clips in each, and at least one")
+        pooled: Tally | None = None
+        for index, clip in enumerate(preds):
+            truth, source = (None if other is None else list(other[index]) for other in (target, footage))
+            options = MapOptions(target=truth, source=source, **self._options)
+            with torch.autocast("cpu", enabled=False):
+                tally = measure_clip(list(clip), options).tallies[self.name]
+            pooled = pooled or type(tally)()
+            pooled.pool(tally)
+        assert pooled is not None
+        self._increase(self._state_name, self._sums_of(pooled))
+
+    def compute(self) -> Tensor:
+        """Return the score, or NaN if no clip had one."""
+        state = getattr(self, self._state_name)
+        if not self._is_iou:
+            return state[0] / state[1]
+        counts = (Counter({class_: count for class_, count in enumerate(row) if count}) for row in state.tolist())
+        return state.new_tensor(MeanIou(*counts).value)
+
+    def _sums_of(self, tally: Tally) -> Tensor:
+        if not isinstance(tally, MeanIou):
+            return torch.tensor([tally.total, tally.count], dtype=torch.float64)
+        if (highest := max([*tally.in_reference, *tally.in_other], default=0)) >= self._num_classes:
+            raise InputError(f"the maps have the id {highest}, but `num_classes` is {self._num_classes}")
+        counters = tally.shared, tally.in_reference, tally.in_other
+        return torch.tensor([[counter[class_] for class_ in range(self._num_classes)] for counter in counters], dtype=torch.float64)
 
 
 def _mean_and_covariance(moments: Tensor) -> tuple[np.ndarray, np.ndarray]:

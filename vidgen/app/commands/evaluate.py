@@ -15,19 +15,20 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 import pydantic
 
+from vidgen.app.commands.maps import KindTask, MapInputs
 from vidgen.errors import ConfigError, printable
 from vidgen.evaluation.catalog import list_metrics, named_metrics
 from vidgen.evaluation.protocols import ProtocolName
 from vidgen.models.weights.devices import on_device
 from vidgen.models.weights.hub import OfflineError
 from vidgen.system import durable
+from vidgen.system.platforms import quoted
 from vidgen.system.tasks import (
     ENCODINGS,
     AllowTrim,
     AllowTruncated,
     Argument,
     Clips,
-    ClipTask,
     Count,
     Device,
     MetricNetworks,
@@ -61,14 +62,33 @@ def _rate(text: str) -> str:
     return text
 
 
+_OPTIONS_OF_MAPS = (
+    *(
+        "source",
+        "target",
+        "open_",
+        "table",
+        "metrics",
+        "flow",
+        "flow_weights",
+        "fast",
+        "label_encoding",
+        "compare",
+        "csv",
+        "per_frame",
+    ),
+    *("fail_if", "fail_on_findings", "strict", "device", "threads", "no_cache", "list_metrics", "schema_"),
+)
 Numbers = Annotated[str, pydantic.AfterValidator(_numbers)]
 Rate = Annotated[str, pydantic.AfterValidator(_rate)]
 
 
-class Evaluate(ClipTask):
+class Evaluate(MapInputs, KindTask):
     """Check whether a video is steady, and measure its quality.
 
     Several videos, or a folder of them, are ranked. Several folders are compared clip by clip, as the outputs of several models.
+
+    Label maps, depth and mattes get the scores of their field; --source is their footage, and --target their truth.
 
     With -o, write the scores of each video; --source, --target and the maps are then folders with one file for each.
     """
@@ -77,6 +97,7 @@ class Evaluate(ClipTask):
         "vidgen evaluate street.mp4\n"
         "vidgen evaluate street.mp4 other.mp4\n"
         "vidgen evaluate street.mp4 --source labels.mkv --target real.mp4\n"
+        "vidgen evaluate labels.mkv --kind labels --source real.mp4\n"
         "vidgen evaluate street.mp4 --target real.mp4 --json"
         " --fail-if 'warp_ratio_target>3' --fail-if 'sharpness_ratio<0.65' > scores.json"
     )
@@ -170,7 +191,19 @@ class Evaluate(ClipTask):
     """Print the JSON schema of --json and exit."""
 
     def unused(self) -> Unused:
-        """What belongs to an absent segmenter, or to absent label maps."""
+        """What belongs to another kind of input, to an absent segmenter, or to absent label maps."""
+        of_depth = ("backward_flow_files", "depth_scale", "max_depth", "valid_masks", "cameras")
+        if self.kind != "depth":
+            yield "without `kind` depth", of_depth
+        if self.map_kind is not None:
+            shared = {*KindTask.model_fields, *MapInputs.model_fields, *_OPTIONS_OF_MAPS}
+            yield "on maps", [name for name in type(self).model_fields if name not in shared]
+            if self.flow_files is not None or self.source is None:
+                yield "unless flow is estimated from a `source`", ("flow", "flow_weights", "fast")
+            if self.kind != "labels":
+                yield "without `kind` labels", ("label_encoding",)
+            return
+        yield "on pictures", ("flow_files",)
         if self.segmenter is None and self.label_maps is None:
             yield "without a `segmenter`", ("segmenter_range", "segmenter_classes")
             if self.source is None:
@@ -197,7 +230,8 @@ class Evaluate(ClipTask):
     def for_terminal(self) -> Evaluate:
         """The answer alone needs no longer strides, which take half the time."""
         needs_scores = self.table or self.open_ or self.places() or self.fail_if or self.strict or self.metrics != "default"
-        return self if needs_scores or "strides" in self.stored() else self.changed(strides="1")
+        task = self.for_inputs()
+        return task if needs_scores or task.map_kind or "strides" in self.stored() else self.changed(strides="1")
 
     @property
     def fills_folder(self) -> bool:
@@ -233,7 +267,7 @@ class Evaluate(ClipTask):
             raise ConfigError("`paper`: needs two or more folders of videos, one for each model, and no `out`")
         with on_device(self.device):
             try:
-                return self._evaluate()
+                return self.for_inputs()._evaluate()  # a batch may mix pictures and label maps
             except OfflineError as error:
                 if self.consistency is None and (self.fail_on_findings or self.paper):
                     error.hint = f"{error.hint}; or leave out the checks that need DINOv2, with --no-consistency"
@@ -252,19 +286,40 @@ class Evaluate(ClipTask):
         from vidgen.evaluation.measure import evaluate
         from vidgen.evaluation.standings import left_out_of, options_for
 
+        if self.map_kind is not None:
+            return self._hand_over(self._measure_maps())
         others, options = self._others(), options_for(self.rank_by, self._options())
         if self.out is None and (self._ranks() or self._compares_models()):
             standings = self._rank(others, options)
             self._write(standings.reports, standings)
             self._show(standings.reports, left_out_of(standings.to_dict()))
             return standings
-        report = evaluate(self.clip, compare=others, **options)
+        return self._hand_over(evaluate(self.clip, compare=others, **options))
+
+    def _hand_over(self, report: Report) -> Any:
+        """Write and show the report on one clip, and return the result of the command."""
         self._write({self.clip: report, **report.compared}, report)
-        self._show({Path(self.clip).stem: report, **report.compared})
+        self._show({self._names()[0]: report, **report.compared})
         if self.out is None:
             return report
         report.enforce(strict=self.strict)
         return {"output": self.out, "video": self.clip}
+
+    def _names(self) -> list[str]:
+        from vidgen.evaluation.standings import short_names
+
+        return short_names(list(map(Path, self.clips))) if len(self.clips) > 1 else [Path(self.clip).stem]
+
+    def _measure_maps(self) -> Report:
+        """Further clips are other maps of the same footage."""
+        from vidgen.evaluation.map_scores.measuring import evaluate_maps
+        from vidgen.models.runtime import limit_threads
+
+        limit_threads(self.threads)
+        others = {**dict(zip(self._names()[1:], self.clips[1:], strict=True)), **self._others()}
+        shared = ("kind", "source", "target", "metrics", "flow", "flow_weights", "fast", "fail_if", "fail_on_findings")
+        options = {option: getattr(self, option) for option in (*shared, *MapInputs.model_fields)}
+        return evaluate_maps(self.clip, compare=others, labels=self.label_encoding, **options)
 
     def _ranks(self) -> bool:
         """Whether there are several videos, which are not measured together against a reference set or styles."""
@@ -325,6 +380,7 @@ class Evaluate(ClipTask):
         limit_threads(self.threads)
         files = WeightsFile.parse_all(self.pretrained)
         return {
+            "kind": self.kind,
             "source": self.source,
             "target": self.target,
             "reference_set": self.reference_set,
@@ -419,13 +475,15 @@ class Evaluate(ClipTask):
             return None
         from vidgen.evaluation.report import Report
 
+        if isinstance(result, Report) and result.maps is not None:
+            return self._text_of_maps(result)
         reports = [result] if isinstance(result, Report) else result.reports.values()
         if any(report.inspection and report.inspection.lacks_network for report in reports):
             log.info("To check objects and measure consistency and drift, add --consistency; it downloads DINOv2 (88 MB) once.")
         if not isinstance(result, Report):
             tables = [f"\n{printable(name)}\n{report.table(with_verdict=False)}" for name, report in result.reports.items()]
             tables += [f"\n{line}" for line in result.lines_of_means()]
-            return "\n".join([*result.lines(), *(tables if self.table or self.protocol else [])])
+            return "\n".join([*result.lines(), *(tables if self.table or self.protocol or self.metrics != "default" else [])])
         text = "\n".join(self._answer(result))
         if text and (self.table or self.protocol):
             return f"{text}\n\n{result.table(with_verdict=result.provenance.flow_from is not None)}"
@@ -434,6 +492,19 @@ class Evaluate(ClipTask):
         for line in text.splitlines():
             log.info("%s", line)
         return str(result.table())
+
+    def _text_of_maps(self, report: Report) -> str:
+        from vidgen.evaluation.map_scores.table import table
+        from vidgen.evaluation.sentences import answer
+
+        reports = {self._names()[0]: report, **report.compared}
+        lines = [f"{printable(name)}: {answer(each)[0]}" for name, each in reports.items()]
+        if not report.compared:
+            lines = answer(report)
+        if not report.compared and self.source and report.maps and any(finding.remedy for finding in report.findings):
+            command = f"vidgen deflicker {quoted(Path(self.clip))} --kind {report.maps.kind} --source {quoted(Path(self.source))}"
+            lines.append(printable(f"To reduce the flicker: {command}" + " -o steady/" * bool(report.maps.clips)))
+        return "\n".join([*lines, "", *table(reports, in_detail=self.table)])
 
     def _answer(self, report: Report) -> list[str]:
         """The sentences, the command that mends what can be mended, and the ranking if there are other videos."""

@@ -33,7 +33,7 @@ def draw(report: Report, video: FrameSource) -> dict[str, Any]:
         InputError: a frame cannot be read.
     """
     provenance, groups = report.provenance, report.grouped_findings()
-    rate = report.inspection.frame_rate if report.inspection else 1.0
+    rate = report.inspection.frame_rate if report.inspection else (report.maps and provenance.frame_rate) or 1.0
     step = float(video.frame_rate) / rate if provenance.fps and report.inspection else 1.0  # of the file, per measured frame
     num_frames = max(1, round(min(provenance.num_frames * step, 1e9)))
     duration = (report.inspection and report.inspection.duration) or num_frames / step / rate

@@ -30,6 +30,7 @@ from vidgen.evaluation.sentences import answer, remedy
 from vidgen.evaluation.standings import formula_conflict, rate_remark
 from vidgen.media import images, paths
 from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, ImageSource, open_source
+from vidgen.media.maps import open_maps
 from vidgen.system import durable
 
 if TYPE_CHECKING:
@@ -300,20 +301,25 @@ class _Measured:
             named = {text: item for item in reversed(self.scored) if (text := item.provenance.path(role)) is not None}
             for text, item in named.items():
                 label = role if len(named) == 1 else f"{role} of {item.name}"
-                self._try_open(sources, label, text, item, rate)
+                self._try_open(sources, label, text, item, rate, role)
         is_same = all(item.provenance.source == item.provenance.target for item in self.scored)
         if "source" in sources and "target" in sources and is_same:
             sources = {"source and target": sources["source"]}
         for item in self.scored:
-            self._try_open(sources, item.name, item.provenance.output, item, rate)
+            self._try_open(sources, item.name, item.provenance.output, item, rate, "output")
         return sources
 
-    def _try_open(self, sources: dict[str, FrameSource], label: str, text: str, item: ScoredVideo, rate: Fraction) -> None:
+    def _try_open(
+        self, sources: dict[str, FrameSource], label: str, text: str, item: ScoredVideo, rate: Fraction, role: str
+    ) -> None:
         try:
             if text == "-":
                 raise InputError("it came from standard input, which is not stored")
             self._check_allowed(text, item)
-            source = open_source(text, allow_truncated=True, frame_rate=rate)
+            if item.report.maps is None or role == "source":
+                source = open_source(text, allow_truncated=True, frame_rate=rate)
+            else:
+                source = open_maps(text, item.report.maps.kind, frame_rate=rate).pictures()
         except (InputError, OSError, ValueError) as error:  # a name from a file may be invalid on this system
             advice = getattr(error, "hint", None) or "if it was moved, put it back or evaluate it in its new place"
             self.notes.append(f"{label} is not shown: {error}; {advice}")
@@ -384,6 +390,8 @@ class _Measured:
         drawn = {}
         for item in self.scored:
             video = sources.get(_name_of_output(item, sources))
+            if item.report.maps is not None:  # their faults are shown over the footage
+                video = sources.get(f"source of {item.name}", sources.get("source", video))
             try:
                 if video is not None:
                     drawn[item.name] = findings.draw(item.report, video)

@@ -9,9 +9,10 @@ from typing import Literal
 Better = Literal["low", "high", "one", "context"]
 """Which values are better; "one": a ratio that is best at 1; "context": it says how far to trust the others."""
 
-Need = Literal["source", "target", "reference", "real", "reference_set", "segmenter", "labels", "styles"]
+Need = Literal["source", "target", "reference", "real", "reference_set", "segmenter", "labels", "styles", "maps"]
 """What a metric needs besides the video under test; "reference" is the motion of the source or of the target, "real" are real
-images: the target, or the reference set where there is no target."""
+images: the target, or the reference set where there is no target.
+"maps" means that the video under test is label maps, depth or mattes."""
 
 
 @dataclass(frozen=True)
@@ -41,10 +42,13 @@ _REAL: frozenset[Need] = frozenset({"real"})
 _LITE0 = "efficientnet_lite0"
 _SET: frozenset[Need] = frozenset({"reference_set"})
 _LABELS: frozenset[Need] = frozenset({"segmenter", "labels"})
+_MAPS: frozenset[Need] = frozenset({"maps"})
 
 
 METRICS: dict[str, Metric] = {
-    "warp_error": Metric("squared intensity 0..1", "low", _REFERENCE, "mean squared change along the motion, visible pixels, RGB"),
+    "warp_error": Metric(
+        "squared intensity 0..1", "low", _REFERENCE, "mean squared change along the motion, visible pixels, RGB or alpha"
+    ),
     "warp_psnr": Metric("dB", "high", _REFERENCE, "warp_error in decibels, at most 100"),
     "warp_error_norm": Metric(
         "ratio", "low", _REFERENCE, "warp_error@1 divided by the local 7x7 variance: blur does not improve it"
@@ -149,6 +153,20 @@ METRICS: dict[str, Metric] = {
     "dino_consistency": Metric(
         "cosine", "context", _ALONE, "similarity to the previous and the first frame, by DINO; 1 for a frozen video", "dino"
     ),
+    "cdc": Metric("nats", "low", _ALONE, "TCVC's color distribution consistency: divergence of histograms 1, 2 and 4 frames apart"),
+    "mabd": Metric("squared levels", "low", _TARGET, "Jiang and Zheng's MABD: squared error of the mean change of luminance"),
+    "tc": Metric("fraction", "high", _MAPS | _SOURCE, "labels: VSPW's temporal consistency, the mIoU with the warped next map"),
+    "mvc8": Metric("fraction", "high", _MAPS | _TARGET_MOTION, "labels: VSPW's share of pixels that keep their class for 8 frames"),
+    "mvc16": Metric("fraction", "high", _MAPS | _TARGET_MOTION, "labels: the same for 16 frames"),
+    "opw": Metric("unit of the maps", "low", _MAPS | _SOURCE, "depth: mean change along the flow, as Khan et al."),
+    "rtc": Metric("fraction", "high", _MAPS | _SOURCE, "depth: pixels that change by less than 1 % along the flow, as Khan et al."),
+    "tcc": Metric("index", "high", _MAPS | _TARGET, "depth: SSIM of its change and that of the truth, as Khan et al."),
+    "abs_rel": Metric("ratio", "low", _MAPS | _TARGET, "depth: mean relative error after one scale and shift for the clip"),
+    "opw_nvds": Metric("x 10", "low", _MAPS | _SOURCE, "depth: weighted change of the normalized maps along the flow, as NVDS"),
+    "tae": Metric("percent", "low", _MAPS | _TARGET_MOTION, "depth: Video Depth Anything's reprojection error; needs cameras"),
+    "dtssd": Metric("alpha x 100", "low", _MAPS | _TARGET, "matte: RMS change of the error, as RobustVideoMatting"),
+    "mad": Metric("alpha x 1000", "low", _MAPS | _TARGET, "matte: mean absolute difference from the truth, as RobustVideoMatting"),
+    "frozen_maps": Metric("fraction", "context", _MAPS | _REFERENCE, "maps that stand still, among those that should change"),
 }
 
 

@@ -1,0 +1,194 @@
+"""The maps of a clip beside their footage, truth and flow, read in one pass."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterator
+from dataclasses import dataclass
+from fractions import Fraction
+from functools import cached_property
+from pathlib import Path
+from typing import Any
+
+import cv2
+import numpy as np
+
+from flow.files import SUFFIXES, read_flow
+from vidgen.errors import InputError
+from vidgen.evaluation.inputs import as_tensor
+from vidgen.evaluation.map_scores.options import MapOptions
+from vidgen.evaluation.metrics.motion import Engine
+from vidgen.media import labels, paths
+from vidgen.media.arrays import ArrayFormat
+from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource, open_source
+from vidgen.media.imaging.motion import reduced, resized_flow, warp
+from vidgen.media.maps import DepthMaps, LabelMaps, Maps, check_companion, open_maps, resized
+
+_FLOW_HEIGHTS = 288, 540
+"""Flow is estimated at the height of the maps, but within these, and never above that of the footage."""
+_COLOR_FALLOFF, _MIN_VISIBILITY = 50, 0.01
+"""Those of Khan et al."""
+
+
+@dataclass(frozen=True)
+class Moment:
+    """One frame of all inputs.
+
+    Attributes:
+        values: the map under test, [H,W]: classes, depth with 0 where it is unknown, or alpha.
+        footage: float32 [H,W,3] in levels of 255, at the size of the map.
+        truth: like `values`, at its own size.
+        valid: the pixels that the user wants counted, bool, at its own size.
+    """
+
+    values: np.ndarray
+    footage: np.ndarray | None = None
+    truth: np.ndarray | None = None
+    valid: np.ndarray | None = None
+
+    @cached_property
+    def like_truth(self) -> np.ndarray:
+        """The map at the size of the truth."""
+        assert self.truth is not None
+        return resized(self.values, self.truth.shape)
+
+    def counted(self, size: tuple[int, ...]) -> np.ndarray:
+        """Return `valid` at a (height, width)."""
+        return np.ones(size, bool) if self.valid is None else resized(self.valid, size)
+
+
+@dataclass(frozen=True)
+class Pair:
+    """Two consecutive moments.
+
+    Attributes:
+        flow: float32 [H,W,2] on the grid of the first map, into the second; None without footage and files.
+        backward_flow: on the grid of the second, into the first; None unless a score needs it.
+        is_known: where a flow file has a vector, bool [H,W].
+    """
+
+    first: Moment
+    second: Moment
+    flow: np.ndarray | None = None
+    backward_flow: np.ndarray | None = None
+    is_known: np.ndarray | bool = True
+
+    def pulled_back(self, image: np.ndarray) -> np.ndarray:
+        """Sample an image of the second moment bilinearly on the grid of the first; it is 0 outside the frame."""
+        assert self.flow is not None
+        return warp(image, self.flow, border=cv2.BORDER_CONSTANT)
+
+    @cached_property
+    def is_visible(self) -> np.ndarray:
+        """Where the footage keeps its color along the flow, bool [H,W]; everywhere without footage."""
+        if self.first.footage is None or self.second.footage is None:
+            return np.ones(self.first.values.shape, bool) & self.is_known
+        change = (self.first.footage - self.pulled_back(self.second.footage)) / 255
+        distance = np.sqrt(np.einsum("yxc,yxc->yx", change, change))
+        is_alike: np.ndarray = np.exp(-_COLOR_FALLOFF * distance) > _MIN_VISIBILITY
+        return is_alike & self.is_known
+
+
+class MapClip:
+    """The inputs for the scores of one clip.
+
+    Raises:
+        InputError: one cannot be read, or does not belong to the maps.
+    """
+
+    def __init__(self, where: Any, options: MapOptions) -> None:
+        self.options = options
+        rate = Fraction(options.assumed_fps or FOLDER_FRAME_RATE).limit_denominator(1001)
+        table = None if options.labels in (None, "ids") else labels.find(str(options.labels))
+        self.maps = open_maps(where, options.kind, frame_rate=rate, table=table)
+        self.truth = None if options.target is None else open_maps(options.target, options.kind, table=table)
+        self.footage = None if options.source is None else _open_footage(options)
+        self._valid = None if options.valid_masks is None else open_maps(options.valid_masks, "matte")
+        self.num_frames = self.maps.source.count()
+        if self.num_frames < 2:
+            raise InputError(f"{self.maps.source.name}: holds one map; its scores need at least two")
+        others = {"footage": self.footage, "truth": self.truth and self.truth.source, "masks": self._valid and self._valid.source}
+        for role, other in others.items():
+            if other is not None:
+                check_companion(self.maps.source, other, role)
+        self._check_same_encoding()
+        self._flow_files, self._backward_flow_files = map(self._list_flow, (options.flow_files, options.backward_flow_files))
+        timed = (source for source in (self.maps.source, self.footage) if source is not None and source.has_clock)
+        self.frame_rate = float(next(timed, self.maps.source).frame_rate)
+
+    def moments(self, *, with_footage: bool = False) -> Iterator[Moment]:
+        """Yield all frames; footage is left out unless it is asked for."""
+        return (moment for moment, _ in self._read(with_footage))
+
+    def pairs(self, engine: Engine | None, *, both_ways: bool) -> Iterator[Pair]:
+        """Yield all pairs of consecutive frames, with the flow of the files or else of the engine."""
+        size = self.maps.source.size
+        for index, ((first, earlier), (second, later)) in enumerate(itertools.pairwise(self._read(with_footage=True))):
+            flow = backward_flow = None
+            is_known: np.ndarray | bool = True
+            if self._flow_files:
+                flow, is_known = _read_flow(self._flow_files[index], size)
+            elif engine is not None and earlier is not None and later is not None:
+                flow = _estimate_flow(engine, earlier, later, size)
+            if both_ways and self._backward_flow_files:
+                backward_flow = _read_flow(self._backward_flow_files[index], size)[0]
+            elif both_ways and engine is not None and earlier is not None and later is not None:
+                backward_flow = _estimate_flow(engine, later, earlier, size)
+            yield Pair(first, second, flow, backward_flow, is_known)
+
+    def _read(self, with_footage: bool) -> Iterator[tuple[Moment, np.ndarray | None]]:
+        """Yield each moment, and its footage at the size for flow."""
+        absent, (height, width) = itertools.repeat(None), self.maps.source.size
+        pictures = (frame.pixels for frame in self.footage) if with_footage and self.footage is not None else absent
+        truths = absent if self.truth is None else self._numbers(self.truth)
+        masks = absent if self._valid is None else (alpha > 0.5 for alpha in self._valid)
+        for values, pixels, truth, valid in zip(self._numbers(self.maps), pictures, truths, masks, strict=False):
+            if pixels is None:
+                yield Moment(values, None, truth, valid), None
+                continue
+            footage = cv2.resize(pixels, (width, height), interpolation=cv2.INTER_AREA).astype(np.float32)
+            yield Moment(values, footage, truth, valid), reduced(pixels, int(np.clip(height, *_FLOW_HEIGHTS)))
+
+    def _numbers(self, maps: Maps) -> Iterator[np.ndarray]:
+        if isinstance(maps, LabelMaps):
+            return map(maps.classes, maps.frames())
+        scale = (self.options.depth_scale if isinstance(maps, DepthMaps) and maps.holds_integers else None) or 1
+        return (np.nan_to_num(values, posinf=0, neginf=0) / np.float32(scale) for values in maps)
+
+    def _check_same_encoding(self) -> None:
+        maps, truth = self.maps, self.truth
+        if not isinstance(maps, LabelMaps) or not isinstance(truth, LabelMaps) or maps.table is not None:
+            return
+        if maps.holds_colors != truth.holds_colors:
+            colored, numbered = (maps, truth) if maps.holds_colors else (truth, maps)
+            raise InputError(
+                f"{colored.source.name}: holds colors, but {numbered.source.name} holds ids",
+                hint="give their label table with `labels`",
+            )
+
+    def _list_flow(self, folder: str | Path | None) -> list[Path]:
+        if folder is None:
+            return []
+        entries = paths.list_folder(Path(paths.expanded(folder)))
+        by_format = ([file for file in entries if file.suffix.lower() == suffix] for suffix in sorted(SUFFIXES))
+        files = next(filter(None, by_format), [])  # previews in PNG may lie beside .flo files
+        if len(files) != self.num_frames - 1:
+            needed = f"the {self.num_frames} maps of {self.maps.source.name} need {self.num_frames - 1}, one for each pair"
+            raise InputError(f"{paths.display(folder)}: has {len(files)} flow files, but {needed}")
+        return files
+
+
+def _open_footage(options: MapOptions) -> FrameSource:
+    if isinstance(options.source, str | Path):
+        return open_source(options.source)
+    return ArrayFormat(value_range=options.value_range).open(options.source, "the footage")
+
+
+def _read_flow(file: Path, size: tuple[int, int]) -> tuple[np.ndarray, np.ndarray]:
+    flow, is_known = read_flow(file)
+    return resized_flow(flow.permute(1, 2, 0).contiguous().numpy(), size), resized(is_known[0].numpy(), size)
+
+
+def _estimate_flow(engine: Engine, here: np.ndarray, there: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+    flow = engine.estimate(2 * as_tensor(here) - 1, 2 * as_tensor(there) - 1)
+    return resized_flow(flow[0].permute(1, 2, 0).contiguous().numpy(), size)

@@ -76,7 +76,7 @@ class Backend(Protocol):
 class ReadingAhead(Protocol):
     """A backend that can also read ahead, and work on several frames at once."""
 
-    def steps(
+    def steps_ahead(
         self, look_ahead: int, fps: float, seed: int, finish: Callable[[np.ndarray, Mapping[str, Any]], np.ndarray]
     ) -> pipeline.Steps:
         """Return the steps from conditions to what `finish` makes of each frame of `Backend.step`, and of the report on it."""
@@ -257,7 +257,7 @@ class Session:
             return self._picture(frame)
 
         look_ahead = int(round(look_ahead_seconds * fps, 6))  # a whole number of frames must not be rounded down
-        return [pipeline.each(self._condition), *self._backend.steps(look_ahead, fps, self._seed, finished)]
+        return [pipeline.each(self._condition), *self._backend.steps_ahead(look_ahead, fps, self._seed, finished)]
 
     def _picture(self, frame: np.ndarray) -> np.ndarray:
         space = self._model.facts.working_space

@@ -46,7 +46,7 @@ class TorchBackend:
             output, state = self._translated(self._seeded(arrays, seed), state)
         return output.frames[0, 0].float().cpu().numpy(), state
 
-    def steps(self, look_ahead: int, fps: float, seed: int, finish: Callable[[np.ndarray, Any], Any]) -> pipeline.Steps:
+    def steps_ahead(self, look_ahead: int, fps: float, seed: int, finish: Callable[[np.ndarray, Any], Any]) -> pipeline.Steps:
         """Return the translator's own steps; see `vidgen.inference.session.ReadingAhead`.
 
         A frame takes many small operations, which gain nothing from sharing the cores. So every step computes on a single core,

@@ -11,6 +11,7 @@ import pytest
 
 import vidgen
 from tests.app.studio.test_jobs import small_drive
+from tests.footage import LAMP, lit, read_exr, write_exr
 from tests.media_clips import write_clip
 from tests.street_scenes import SIZE, drive
 from tests.streets.translation.test_resuming import SMALL, contents, interrupt
@@ -95,6 +96,12 @@ def test_frames_that_cannot_belong_to_the_maps_are_refused(street_model, drive_f
     ):
         with pytest.raises(InputError, match=message):
             list(street_model.translate(drive_file, frames=frames, weather="rain", **SMALL))
+
+
+def test_hdr_footage_keeps_its_highlights(street_model, drive_file, filmed):
+    write_exr("hdr", lit(filmed[:1] / 255), np.float32)
+    street_model.translate(drive_file, end="1f", frames="hdr", weather="fog:0.2", **SMALL).save("foggy/%04d.exr")
+    assert read_exr("foggy")[:, *LAMP].min() > 4
 
 
 def test_dark_frames_get_a_warning(street_model, drive_file, filmed, caplog):

@@ -129,7 +129,8 @@ class StreetModel(Model):
         def open_frames(rate: Fraction) -> FrameSource | None:
             if frames is None or isinstance(frames, FrameSource):
                 return frames
-            return open_input(frames, _FOOTAGE, start=start, end=end, frame_rate=rate)
+            allow_truncated = opening.get("allow_truncated", False)
+            return open_input(frames, _FOOTAGE, start=start, end=end, frame_rate=rate, allow_truncated=allow_truncated)
 
         # A folder takes the frame rate of the video that it belongs to.
         own = open_frames(frame_rate or FOLDER_FRAME_RATE)

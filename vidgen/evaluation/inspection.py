@@ -183,7 +183,7 @@ class Inspector:
         """After `finish`: the share of the frames that are `unjudged`, or in a shot that is too short for the detectors."""
         is_unchecked = self.unjudged()
         for frames in self._shots.too_short:
-            is_unchecked[frames] = True
+            is_unchecked[frames] |= len(frames) > MAX_BROKEN_FRAMES  # the stray frame at the end of a trimmed clip is no shot
         return float(is_unchecked.mean())
 
     def steadiness(self, slower: Inspector | None = None) -> Score:

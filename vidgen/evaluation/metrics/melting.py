@@ -39,7 +39,7 @@ HALVING_UNREST_LEVELS = 2.0
 """Of unexplained color in the surroundings, in a step or in one next to it, at which a change counts half."""
 HALVING_SPEED = 5.0
 """Pixels per frame against the surroundings, at which a change counts half. Hands, wings and balls blur and fold."""
-MIN_CALM = 0.3
+MIN_CALM = 0.4
 """Below it, hardly any change would count."""
 SWAP_LEVELS, SWAP_RATIO = 50.0, 10.0
 """A place with this much unexplained color, and so many times that of the steps before and after, was swapped at once."""
@@ -52,6 +52,8 @@ STEPS_PER_LOOK = 4
 """DINOv2 looks at one suspect for so many steps, the most suspicious of each block. That bounds its share of the time."""
 MIN_CHANGE = 0.14
 """Chosen so that fewer than one real clip in ten has a place that changes more."""
+RESTLESS_CALM, MIN_RESTLESS_CHANGE = 0.7, 0.2
+"""A place that is less calm must change by this much: wings, hands, balls and jets of liquid pass the lower limit."""
 _NUM_KEPT_STEPS = 3
 
 
@@ -154,7 +156,7 @@ class MeltFinder:
         self._suspects.sort(key=lambda suspect: (suspect.is_at_border, -suspect.levels * suspect.calm))
         for suspect in self._suspects[:num_looks]:
             change = self._change(suspect) * suspect.calm
-            if change >= MIN_CHANGE:
+            if change >= (MIN_CHANGE if suspect.calm >= RESTLESS_CALM else MIN_RESTLESS_CHANGE):
                 self._melts.append(Melt(suspect.frame, suspect.box, suspect.motion, change))
         self._suspects = []
         self._num_steps = 0

@@ -151,7 +151,7 @@ class Inspector:
                 self._drift.add(self._frame, self.times[-1], patches)
         if self._melts is not None:  # cartoons and screens change on the spot by design
             is_judged = not (self._is_apart[-1] or self.is_at_repeat or detectors.is_drawing(changes))
-            self._melts.add(self._frame, pixels, self.tracker.flow, is_judged=is_judged)
+            self._melts.add(self._frame, pixels, self.tracker.flow, small=self.tracker.small, is_judged=is_judged)
         if self._identity is not None and (change := self._identity.step(pixels, self._frame - self._shots.start)) is not None:
             self._note_change("identity_change", self._frame - change.num_frames, self._frame, change.heat)
         return changes

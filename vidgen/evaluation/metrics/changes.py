@@ -118,6 +118,7 @@ class ChangeTracker:
 
     Attributes:
         size: width and height at which it is measured.
+        small: the last frame at that size, uint8 [H,W,3].
         flow: of the last step, for each pixel of that size.
         covered: bool [h,w], the cells under the overlay. Their texture neither lasts nor stays, so it is not judged.
     """
@@ -128,6 +129,7 @@ class ChangeTracker:
         self.size = CELL * round(math.sqrt(NUM_CELLS * aspect)), CELL * round(math.sqrt(NUM_CELLS / aspect))
         self._grid = np.dstack(np.meshgrid(*(np.arange(side, dtype=np.float32) for side in self.size)))
         self._past: deque[_Bands] = deque(maxlen=LAG)
+        self.small = np.zeros((*self.size[::-1], 3), np.uint8)
         self.flow = np.zeros_like(self._grid)
         self._luma_change = np.zeros(self.size[::-1], np.float32)
         self._difference = np.zeros(1)
@@ -186,7 +188,7 @@ class ChangeTracker:
 
     def _bands(self, pixels: np.ndarray) -> _Bands:
         method = cv2.INTER_AREA if pixels.shape[0] >= self.size[1] else cv2.INTER_CUBIC
-        small = cv2.resize(pixels, self.size, interpolation=method)
+        small = self.small = cv2.resize(pixels, self.size, interpolation=method)
         planes = cv2.cvtColor(small.astype(np.float32), cv2.COLOR_RGB2YCrCb)
         luma = np.ascontiguousarray(planes[..., 0])
         soft = blurred(luma, _FINE_SIGMA)

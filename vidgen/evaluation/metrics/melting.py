@@ -120,13 +120,17 @@ class MeltFinder:
         self._num_steps = 0
         self._melts: list[Melt] = []
 
-    def add(self, frame: int, pixels: np.ndarray, flow: np.ndarray, *, is_judged: bool = True) -> None:
+    def add(
+        self, frame: int, pixels: np.ndarray, flow: np.ndarray, *, small: np.ndarray | None = None, is_judged: bool = True
+    ) -> None:
         """Take the next frame, uint8 [H,W,3], with its flow [h,w,2] into the one before it.
 
         Args:
+            small: the frame at the size of the flow, if that is at hand.
             is_judged: false if the step says nothing about motion, as at a cut or a repeated frame.
         """
-        small = cv2.resize(pixels, flow.shape[1::-1], interpolation=cv2.INTER_AREA)
+        if small is None or len(pixels) < len(small):
+            small = cv2.resize(pixels, flow.shape[1::-1], interpolation=cv2.INTER_AREA)
         step = None
         if self._last is not None and is_judged:
             last_pixels, last_small = self._last

@@ -166,8 +166,16 @@ def test_one_command_finds_and_removes_and_the_next_one_needs_no_search(detector
     assert max(np.abs(frame.pixels - np.array(TABLE.colors[0])).max() for frame in open_source("out")) < 8
     for frame, right in zip(open_source("clip.labels.mkv", kind="labels"), maps, strict=True):
         assert overlap(frame.pixels > 0, right > 0) > 0.9
-    assert vidgen.edit("clip.mkv", blur="the Ball")["labeled"] == {}
+    assert vidgen.edit("clip.mkv", remove="the Ball")["labeled"] == {}
     assert detector.num_looks == 1
+
+
+def test_a_blur_hides_every_object_of_its_name_although_an_earlier_edit_kept_one(detector):
+    film([disks(20, 90)] * 2)
+    vidgen.edit("clip.mkv", "removed/", remove="ball")
+    assert len(vidgen.edit("clip.mkv", "blurred/", blur="ball")["labeled"]["ball"]["found"]) == 2
+    before, after = (open_source(name).read(0, 1)[0].pixels for name in ("clip.mkv", "blurred"))
+    assert all((before != after).any(axis=2)[disks(x) > 0].mean() > 0.5 for x in (20, 90))
 
 
 def test_a_plural_takes_those_that_enter_later_or_return_and_counts_each_once(detector):
@@ -284,12 +292,12 @@ def test_an_object_is_found_although_the_middle_frame_lacks_it_and_bare_frames_a
 
 def test_a_further_object_leaves_the_earlier_maps_as_they_are(detector):
     film([disks(20, 90)] * 2)
-    vidgen.edit("clip.mkv", blur="first ball")
+    vidgen.edit("clip.mkv", remove="first ball")
     earlier = Path("clip.labels.mkv").read_bytes()
     vidgen.edit("clip.mkv", matte="both/", select="first ball+second ball")
     assert overlap(read_image(next(Path("both").glob("*.png")))[..., 0] > 127, disks(20, 90) > 0) > 0.9
     assert (Path("clip.labels.mkv").read_bytes(), Path("clip.second-ball.labels.mkv").exists()) == (earlier, True)
-    assert vidgen.edit("clip.mkv", blur="second ball")["labeled"] == {}
+    assert vidgen.edit("clip.mkv", "again/", remove="second ball")["labeled"] == {}
 
 
 def test_objects_that_overlap_are_each_selected_whole():

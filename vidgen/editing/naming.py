@@ -73,6 +73,11 @@ def whole_name(kept: KeptMaps, name: str) -> str:
     return name if whole == parts and name not in kept.classes else "+".join(whole)
 
 
+def typed_names(obscured: Sequence[str]) -> dict[str, str]:
+    """Map each name that `whole_name` spells out back to the one that was typed."""
+    return {to_hide(part): part for part in single_names(obscured, ())}
+
+
 def missing_objects(kept: KeptMaps, names: Sequence[str], obscured: Sequence[str] = ()) -> list[Query]:
     """Return a query for each named object that is no class of a clip's own maps.
 

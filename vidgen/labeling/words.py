@@ -188,18 +188,17 @@ def names_identifier(name: str) -> bool:
 def to_hide(name: str) -> str:
     """The name under which to search for something that is to be hidden.
 
-    Nobody who hides a face, a plate or a person wants a second one to stay sharp, unless a number or a place says so.
+    Nobody who hides a face or a sign wants a second one to stay sharp, unless a number or a place says so.
 
     Example:
         >>> [to_hide(name) for name in ("the face", "faces", "left face", "one face", "dog")]
-        ['every face', 'faces', 'left face', 'one face', 'dog']
+        ['every face', 'faces', 'left face', 'one face', 'every dog']
     """
     if (meaning := _meaning(name)) is None or meaning.is_plural or meaning.places:
         return name
     query = replace(meaning, is_obscured=True)
     has_number = _split_count([word for word in _words(name) if word not in _ARTICLES])[0] is not None
-    is_personal = query.identifier is not None or query.noun in (*_PERSONS, "pedestrian")
-    return f"every {query.phrase}" if is_personal and not has_number else name
+    return name if has_number else f"every {query.phrase}"
 
 
 def _meaning(text: str) -> Query | None:

@@ -155,7 +155,7 @@ class Edit(EditOptions, EffectOptions, Consent, Compute, _Former):
         self._check_options()
         with on_device(self.device), accepting_damage(self.allow_truncated):
             kept = KeptMaps(self.clip, folder_rate(self.fps))
-            return self._run_album(kept.source) if is_album(kept.source) else self._with_defaults(kept)._run(kept)
+            return self._run_album(kept.source) if is_album(kept.source) else self._run_clip(kept)
 
     def _run_album(self, album: ImageSource) -> dict[str, Any]:
         from vidgen.editing.albums import edit_album
@@ -170,10 +170,19 @@ class Edit(EditOptions, EffectOptions, Consent, Compute, _Former):
 
         def edit_photo(photo: Path, out: Path) -> dict[str, Any]:
             kept = KeptMaps(str(photo))
-            return self.changed(clip=photo, out=out)._with_defaults(kept)._run(kept, keep_maps=False)
+            return self.changed(clip=photo, out=out)._run_clip(kept, keep_maps=False)
 
         out = self.out or f"{result_beside(self.clip, '', '-edited')}/"
         return edit_album(album, out, edit_photo, is_hiding=bool(obscured_names(self)), overwrite=self.overwrite)
+
+    def _run_clip(self, kept: KeptMaps, *, keep_maps: bool = True) -> dict[str, Any]:
+        """Edit one clip. The result names its objects as they were typed, although more of them may be hidden."""
+        from vidgen.editing.naming import typed_names
+
+        result, typed = self._with_defaults(kept)._run(kept, keep_maps=keep_maps), typed_names(obscured_names(self))
+        for field in result.keys() & {"labeled", "lost", "overlooked"}:
+            result[field] = {typed.get(name, name): value for name, value in result[field].items()}
+        return result | {field: [typed.get(name, name) for name in result[field]] for field in result.keys() & {"absent"}}
 
     def _with_defaults(self, kept: KeptMaps) -> Edit:
         """Complete what is named. A cache never decides it, but without edits even its classes are listed."""

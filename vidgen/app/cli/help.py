@@ -17,9 +17,9 @@ _GROUPS: Mapping[str, Mapping[str, str]] = {
         "Methods and training": "method vary start_scale alpha beta motion score time_limit run max_size dry_run",
     },
     "evaluate": {
-        USUAL_HEADING: "open table consistency rank_by source target fast csv paper fail_if fail_on_findings out overwrite",
+        USUAL_HEADING: "open table consistency rank_by source target csv paper fail_if fail_on_findings out overwrite",
         "Other metrics": "protocol metrics list_metrics identity reference_set styles pretrained strict fail_on_melting",
-        "Optical flow": "flow flow_weights flow_from strides cache no_cache",
+        "Optical flow": "fast flow flow_weights flow_from strides cache no_cache",
         "Label maps, depth and mattes": "kind flow_files backward_flow_files depth_scale max_depth valid_masks cameras",
         "Segmentation": "instances annotations label_maps label_encoding segmenter segmenter_range segmenter_classes",
     },

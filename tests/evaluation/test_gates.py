@@ -46,12 +46,12 @@ def test_a_bad_video_still_fails() -> None:
 def test_a_ranking_and_a_stored_report_list_an_unchecked_condition_and_exit_with_3(tmp_path: Path) -> None:
     for name in "ab":
         save(tmp_path / name, list(pan(2)))
-    standings = rank_videos([str(tmp_path / name) for name in "ab"], fail_if=["psnr<20"], consistency=False, fast=True)
-    first, second = standings.reports.values()
+    ranking = rank_videos([str(tmp_path / name) for name in "ab"], fail_if=["psnr<20"], consistency=False, fast=True)
+    first, second = ranking.reports.values()
     first.save(tmp_path / "scores.json")
     stored = read_reports(tmp_path / "scores.json")[None]
     assert stored.faults == second.faults == ["psnr was not measured"]
-    for result in standings, stored, stored.model_copy(update={"faults": []}):  # some releases wrote only `unchecked`
+    for result in ranking, stored, stored.model_copy(update={"faults": []}):  # some releases wrote only `unchecked`
         with pytest.raises(PartialFailure, match="could not be checked"):
             result.enforce()
 

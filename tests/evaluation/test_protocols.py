@@ -22,8 +22,8 @@ from vidgen.evaluation import evaluate
 from vidgen.evaluation.metrics.backbones import ClipTransformer, DinoTransformer
 from vidgen.evaluation.metrics.score import Score
 from vidgen.evaluation.networks import WeightsFile
+from vidgen.evaluation.ranking import protocol_means
 from vidgen.evaluation.report import MetricValue
-from vidgen.evaluation.standings import protocol_means
 from vidgen.media.imaging.pixels import to_tensor
 
 

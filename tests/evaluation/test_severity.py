@@ -9,8 +9,8 @@ import skimage.data
 from tests.evaluation.test_findings import inspect, pan
 from tools.benchmarks import corrupt
 from vidgen.evaluation import answer
+from vidgen.evaluation.ranking import VideoRanking
 from vidgen.evaluation.severity import graded
-from vidgen.evaluation.standings import Standings
 
 
 @pytest.mark.long
@@ -49,7 +49,7 @@ def test_a_low_score_without_a_finding_has_its_reason():
     assert report.findings == []
     assert answer(report)[0].startswith("Restless")
     assert answer(report)[0].endswith(" of 100, since light or color wavers, against little contrast.")
-    assert "against little contrast" in Standings.of({"fog": report}).table()[1]
+    assert "against little contrast" in VideoRanking.of({"fog": report}).table()[1]
 
 
 @pytest.mark.long

@@ -17,7 +17,7 @@ from vidgen.app.cli import main
 from vidgen.evaluation import Report, answer, rank_videos, read_reports
 from vidgen.evaluation.intervals import student_quantile
 from vidgen.evaluation.model_comparison import ModelComparison
-from vidgen.evaluation.standings import MIN_DIFFERENCE, Standings, short_names
+from vidgen.evaluation.ranking import MIN_DIFFERENCE, VideoRanking, short_names
 
 
 def score(frames: np.ndarray, **options) -> float:
@@ -72,7 +72,7 @@ def test_the_score_is_withheld_if_nothing_is_left_to_judge(cheat, reason: str):
 def test_a_video_that_wins_without_color_is_said_to_have_none():
     tinted = corrupt.tint(pan(8), 4)
     reports = {"tinted": inspect(tinted), "gray": inspect(corrupt.desaturate(tinted))}
-    assert Standings.of(reports).conclusion().endswith("; tinted has color flicker; but gray has no color that could flicker.")
+    assert VideoRanking.of(reports).conclusion().endswith("; tinted has color flicker; but gray has no color that could flicker.")
     models = ModelComparison(("old", "new"), dict.fromkeys("ab", (reports["tinted"], reports["gray"])))
     assert models.conclusion().endswith("; but in 2 of them, only old has color that could flicker.")
 
@@ -115,7 +115,7 @@ def scored(steadiness: float | None) -> Report:
     ],
 )
 def test_one_sentence_says_which_video_is_steadier(scores: tuple[float | None, ...], conclusion: str):
-    assert Standings.of(dict(zip("abc", map(scored, scores), strict=False))).conclusion() == conclusion
+    assert VideoRanking.of(dict(zip("abc", map(scored, scores), strict=False))).conclusion() == conclusion
 
 
 def test_two_models_differ_only_if_their_interval_leaves_out_zero():
@@ -131,7 +131,7 @@ def test_two_models_differ_only_if_their_interval_leaves_out_zero():
 
 def test_the_json_of_a_ranking_is_read_back(tmp_path: Path):
     path = tmp_path / "ranking.json"
-    path.write_text(json.dumps(Standings.of({"a": scored(61.0), "b": scored(84.0)}).to_dict()))
+    path.write_text(json.dumps(VideoRanking.of({"a": scored(61.0), "b": scored(84.0)}).to_dict()))
     assert {name: report.steadiness for name, report in read_reports(path).items()} == {"b": 84, "a": 61}
 
 
@@ -193,19 +193,19 @@ def test_no_frame_rate_hides_flicker(tmp_path: Path):
     interpolated = saved(tmp_path / "interpolated.mkv", pulsing(pan(24, speed=1), [0, 3, 6, 9, 6, 3]), 24)
     saved(tmp_path / "quick.mkv", pulsing(pan(16), [0, 9]), 16)
     saved(tmp_path / "calm.mkv", pan(10), 10)
-    standings = rank_videos([tmp_path], metrics="frame_diff")
-    assert list(standings.reports)[:2] == ["calm", "weak"]
-    assert standings.reports["calm"].findings == []
-    assert standings.conclusion().endswith("The frame rates differ, so steadiness was compared at 8 fps.")
-    assert score(interpolated, compare={"weak": weak}) == standings.reports["interpolated"].steadiness
-    apart = Standings.of({"weak": standings.reports["weak"], "interpolated": inspect(interpolated)})
+    ranking = rank_videos([tmp_path], metrics="frame_diff")
+    assert list(ranking.reports)[:2] == ["calm", "weak"]
+    assert ranking.reports["calm"].findings == []
+    assert ranking.conclusion().endswith("The frame rates differ, so steadiness was compared at 8 fps.")
+    assert score(interpolated, compare={"weak": weak}) == ranking.reports["interpolated"].steadiness
+    apart = VideoRanking.of({"weak": ranking.reports["weak"], "interpolated": inspect(interpolated)})
     assert "at different frame rates, 8 to 24 fps" in apart.conclusion()
 
 
 def test_motion_is_the_speed_in_shares_of_the_shorter_side():
     report = unsteady()[1]
     assert report.motion == pytest.approx(100 * 2 * 25 / 176, rel=0.25)
-    assert Standings.of({"a": report}).table()[0].split() == ["video", "steadiness", "motion", "findings"]
+    assert VideoRanking.of({"a": report}).table()[0].split() == ["video", "steadiness", "motion", "findings"]
 
 
 def test_scores_of_different_formulas_are_not_ranked(tmp_path: Path):
@@ -215,6 +215,6 @@ def test_scores_of_different_formulas_are_not_ranked(tmp_path: Path):
     old.write_text(json.dumps(stored))
     scored(60.0).save(new)
     conflict = "their steadiness comes from versions 1 and 3 of its formula"
-    assert conflict in Standings.of({"old": read_reports(old)[None], "new": scored(60.0)}).conclusion()
+    assert conflict in VideoRanking.of({"old": read_reports(old)[None], "new": scored(60.0)}).conclusion()
     assert main(["report", str(old), str(new), "-o", str(page)]) == 0
     assert conflict in page.read_text("utf-8")

@@ -36,7 +36,7 @@ from vidgen.app.pages.players import even_size, fit
 from vidgen.errors import InputError, VidgenError
 from vidgen.evaluation import Report, evaluate
 from vidgen.evaluation.metrics.perception import ranks
-from vidgen.evaluation.standings import MIN_DIFFERENCE
+from vidgen.evaluation.ranking import MIN_DIFFERENCE
 from vidgen.media.frames import list_sources, open_sink, open_source
 from vidgen.system import durable
 

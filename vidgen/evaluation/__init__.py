@@ -9,9 +9,9 @@ if TYPE_CHECKING:
     from vidgen.evaluation.map_scores.measuring import evaluate_maps
     from vidgen.evaluation.measure import evaluate
     from vidgen.evaluation.model_comparison import compare_models
+    from vidgen.evaluation.ranking import rank_videos
     from vidgen.evaluation.report import Report, read_reports
     from vidgen.evaluation.sentences import answer
-    from vidgen.evaluation.standings import rank_videos
 
 __all__ = ["Report", "answer", "compare_models", "evaluate", "evaluate_maps", "rank_videos", "read_reports"]
 
@@ -19,7 +19,7 @@ _HOMES = {
     "Report": "report",
     "answer": "sentences",
     "compare_models": "model_comparison",
-    "rank_videos": "standings",
+    "rank_videos": "ranking",
     "evaluate": "measure",
     "evaluate_maps": "map_scores.measuring",
     "read_reports": "report",

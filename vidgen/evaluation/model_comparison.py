@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from vidgen.errors import InputError, PartialFailure, printable
-from vidgen.evaluation import standings
+from vidgen.evaluation import ranking
 from vidgen.evaluation.copies import without_copies
 from vidgen.evaluation.intervals import CONFIDENCE, Estimate, mean_of, share_of
 from vidgen.evaluation.pairing import pair_names
@@ -65,7 +65,7 @@ class ModelComparison:
     @cached_property
     def keys(self) -> list[str]:
         """The scores that were measured."""
-        return standings.measured_scores(self.reports.values())
+        return ranking.measured_scores(self.reports.values())
 
     def reports_of(self, model: str) -> dict[str, Report]:
         """The reports of one model, by clip."""
@@ -87,7 +87,7 @@ class ModelComparison:
         """A row for each model, the best first."""
         means = {key: {model: mean_of([*each.values()]) for model, each in self.values(key).items()} for key in self.keys}
         ranked = means.get(self.rank_by, {})
-        order = sorted(ranked, key=lambda model: -standings.merit(self.rank_by, ranked[model].mean))
+        order = sorted(ranked, key=lambda model: -ranking.merit(self.rank_by, ranked[model].mean))
         kinds = sorted({kind for report in self.reports.values() for kind in _kinds_in(report)})
         return [
             ModelRow(
@@ -105,7 +105,7 @@ class ModelComparison:
         ours, theirs = values.get(model or self.names[0]), values.get(other or self.names[1])
         if not (ours and theirs):
             return None
-        return mean_of([standings.merit(self.rank_by, ours[clip] - theirs[clip]) for clip in ours])
+        return mean_of([ranking.merit(self.rank_by, ours[clip] - theirs[clip]) for clip in ours])
 
     def within_chance(self) -> list[tuple[str, str]]:
         """List the pairs of ranked models whose difference may be zero."""
@@ -114,7 +114,7 @@ class ModelComparison:
 
     def conclusion(self) -> str:
         """Say which model is the best, which differences are within chance, and what speaks against the ranking."""
-        return standings.with_conditions(self._verdict(), self.reports.values(), self.rank_by)
+        return ranking.with_conditions(self._verdict(), self.reports.values(), self.rank_by)
 
     def _verdict(self) -> str:
         ranked = [row for row in self.rows if row.place]
@@ -137,7 +137,7 @@ class ModelComparison:
         lead, name, other = self.lead(best.name, second.name), printable(best.name), printable(second.name)
         assert lead is not None
         points = " against ".join(
-            standings.points(score and score.mean) for score in (best.scores[self.rank_by], second.scores[self.rank_by])
+            ranking.points(score and score.mean) for score in (best.scores[self.rank_by], second.scores[self.rank_by])
         )
         if lead.interval is None:
             return f"{name} and {other} cannot be told apart by one clip: {points}."
@@ -146,13 +146,13 @@ class ModelComparison:
         if lead.may_be_zero:
             return f"{name} and {other} cannot be told apart: {evidence}."
         pairs = zip(self.reports_of(best.name).values(), self.reports_of(second.name).values(), strict=True)
-        if self.rank_by == STEADINESS and (num_gray := sum(standings.lacks_color(*pair) for pair in pairs)):
+        if self.rank_by == STEADINESS and (num_gray := sum(ranking.lacks_color(*pair) for pair in pairs)):
             evidence += f"; but in {num_gray} of them, only {other} has color that could flicker"
-        return f"{name} {standings.BETTER[self.rank_by]}{f' than {other}' if len(self.names) > 2 else ''}: {evidence}."
+        return f"{name} {ranking.BETTER[self.rank_by]}{f' than {other}' if len(self.names) > 2 else ''}: {evidence}."
 
     def notes(self) -> list[str]:
         """Say which videos the means leave out, or count although they have no score."""
-        notes = [f"Left out: {printable(text)}." for text in standings.left_out_videos(self.unreadable, self.unpaired)]
+        notes = [f"Left out: {printable(text)}." for text in ranking.left_out_videos(self.unreadable, self.unpaired)]
         if frozen := [name for name, report in self.reports.items() if _is_frozen(report)]:
             notes.append(f"Nothing moves in {few(frozen)}, which counts as a steadiness and a consistency of 0.")
         for key in self.keys:
@@ -168,7 +168,7 @@ class ModelComparison:
         if len(self.names) == 2:
             heading = ("clip", *(f"{printable(name)} {key}" for key in self.keys for name in self.names))
             rows = [
-                (printable(clip), *(standings.points(report.get(key)) for key in self.keys for report in pair))
+                (printable(clip), *(ranking.points(report.get(key)) for key in self.keys for report in pair))
                 for clip, pair in self.clips.items()
             ]
             by_clip = [*aligned([heading, *rows]), ""]
@@ -184,7 +184,7 @@ class ModelComparison:
 
     def to_dict(self) -> dict[str, Any]:
         """As JSON values."""
-        means = {name: standings.protocol_means(self.reports_of(name).values()) for name in self.names}
+        means = {name: ranking.protocol_means(self.reports_of(name).values()) for name in self.names}
         table = [
             {"model": row.name, "place": row.place, "scores": _as_json(row.scores), "findings": _as_json(row.findings)}
             for row in self.rows
@@ -205,14 +205,14 @@ class ModelComparison:
 
     def enforce(self, *, strict: bool = False) -> None:
         """`Report.enforce` for every video. A gate does not pass videos that were not measured."""
-        standings.enforce_all(self.reports, self.unreadable, strict=strict)
+        ranking.enforce_all(self.reports, self.unreadable, strict=strict)
         if self.is_gated and self.unpaired:
             hint = "to check every video, evaluate each folder by itself"
             raise PartialFailure(f"the quality gate could not be checked for {few(self.unpaired)}, without a partner", hint=hint)
 
     def lines_of_means(self) -> list[str]:
         """A line with the `protocol_means` of each model, if there are any."""
-        return [line for name in self.names for line in standings.lines_of_means(name, self.reports_of(name))]
+        return [line for name in self.names for line in ranking.lines_of_means(name, self.reports_of(name))]
 
 
 def with_margin(score: Estimate | None) -> str:
@@ -256,7 +256,7 @@ def compare_models(
         InputError: no name is in all folders, or unreadable videos leave none.
     """
     places = (first, second, *others)
-    names = tuple(standings.short_names([Path(place) for place in places]))
+    names = tuple(ranking.short_names([Path(place) for place in places]))
     folders = _clips_by_name(*places)
     partners = [pair_names(folders[0], folder) for folder in folders]
     shared = {
@@ -269,7 +269,7 @@ def compare_models(
         hint = f"give the videos of a clip the same name in {where}; to rank all videos instead, name each one"
         raise InputError(f"{' and '.join(map(printable, places))}: no video has the same name in {where}", hint=hint)
     videos = list(dict.fromkeys(video for row in shared.values() for video in row))
-    reports, unreadable = standings.measure_all(videos, standings.options_for(rank_by, options))
+    reports, unreadable = ranking.measure_all(videos, ranking.options_for(rank_by, options))
     complete = {clip: tuple(reports[video] for video in row) for clip, row in shared.items() if reports.keys() >= set(row)}
     if not complete:
         raise InputError(f"no clip can be read in all folders; first error: {unreadable[0]}")
@@ -282,7 +282,7 @@ def compare_models(
 def _clips_by_name(*places: str | Path) -> list[dict[str, Path]]:
     """Name the clips of several folders alike: with their subfolders, if any folder needs those to tell its clips apart."""
     listed = (without_copies(list_sources(place)) for place in places)
-    found = [dict(zip(standings.short_names(clips), clips, strict=True)) for clips in listed]
+    found = [dict(zip(ranking.short_names(clips), clips, strict=True)) for clips in listed]
     needs_subfolders = any(len(Path(name).parts) > 1 for clips in found for name in clips)
     if not (needs_subfolders and all(Path(place).is_dir() for place in places)):
         return found

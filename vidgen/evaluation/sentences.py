@@ -9,9 +9,9 @@ import numpy as np
 from vidgen.errors import printable
 from vidgen.evaluation.kinds import DRIFT, KINDS, OBJECT_CHANGE
 from vidgen.evaluation.metrics.drift import DECAYED, MIN_VIDEO_SECONDS
+from vidgen.evaluation.ranking import VideoRanking, short_names
 from vidgen.evaluation.report import STEADINESS, Finding, Inspection, Report
 from vidgen.evaluation.severity import MODERATE, are_slight, counts_in_steadiness, is_low, is_noise
-from vidgen.evaluation.standings import Standings, short_names
 from vidgen.system.platforms import quoted
 
 MAX_LINES = 6
@@ -34,7 +34,7 @@ def answer(report: Report) -> list[str]:
     if inspection is None:
         return []
     groups = report.grouped_findings()
-    closing = [standings_of(report).conclusion()] if report.compared else []
+    closing = [ranking_of(report).conclusion()] if report.compared else []
     limits = caveats(report)
     room = MAX_LINES - 1 - len(limits) - len(closing)
     lines = [sentence(group[0], len(group) - 1) for group in groups]
@@ -90,11 +90,11 @@ def remedy(report: Report, video: str) -> list[str]:
     return [printable(f"To reduce the {titles}: vidgen {mended[0].remedy} {quoted(Path(video))}")] if mended else []
 
 
-def standings_of(report: Report, rank_by: str = STEADINESS) -> Standings:
+def ranking_of(report: Report, rank_by: str = STEADINESS) -> VideoRanking:
     """A video among those that it was compared with."""
     output = report.provenance.output
     (name,) = short_names([Path(output)])
-    return Standings.of({output if name in report.compared else name: report, **report.compared}, rank_by=rank_by)
+    return VideoRanking.of({output if name in report.compared else name: report, **report.compared}, rank_by=rank_by)
 
 
 def sentence(finding: Finding, num_others: int = 0) -> str:

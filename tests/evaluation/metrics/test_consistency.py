@@ -17,7 +17,7 @@ from vidgen.app.cli import main
 from vidgen.errors import ConfigError
 from vidgen.evaluation import answer, evaluate
 from vidgen.evaluation.metrics.consistency import deliberate_cuts, match_patches
-from vidgen.evaluation.standings import MIN_DIFFERENCE
+from vidgen.evaluation.ranking import MIN_DIFFERENCE
 from vidgen.models.weights import hub
 
 

@@ -15,7 +15,7 @@ from tools.benchmarks import corrupt
 from vidgen.evaluation.inspection import Inspector
 from vidgen.evaluation.metrics.dither import remove_ordered_dither
 from vidgen.evaluation.metrics.packaging import NUM_PROBE_FRAMES, find_packaging
-from vidgen.evaluation.standings import MIN_DIFFERENCE
+from vidgen.evaluation.ranking import MIN_DIFFERENCE
 from vidgen.media.frames import open_sink
 
 

@@ -42,8 +42,8 @@ from vidgen.system.tasks import (
 if TYPE_CHECKING:
     from vidgen.evaluation.metrics.segmentation import Segmenter
     from vidgen.evaluation.model_comparison import ModelComparison
+    from vidgen.evaluation.ranking import VideoRanking
     from vidgen.evaluation.report import Report
-    from vidgen.evaluation.standings import Standings
 
 log = logging.getLogger(__name__)
 
@@ -284,16 +284,16 @@ class Evaluate(MapInputs, KindTask):
 
     def _evaluate(self) -> Any:
         from vidgen.evaluation.measure import evaluate
-        from vidgen.evaluation.standings import left_out_of, options_for
+        from vidgen.evaluation.ranking import left_out_of, options_for
 
         if self.map_kind is not None:
             return self._hand_over(self._measure_maps())
         others, options = self._others(), options_for(self.rank_by, self._options())
         if self.out is None and (self._ranks() or self._compares_models()):
-            standings = self._rank(others, options)
-            self._write(standings.reports, standings)
-            self._show(standings.reports, left_out_of(standings.to_dict()))
-            return standings
+            ranking = self._rank(others, options)
+            self._write(ranking.reports, ranking)
+            self._show(ranking.reports, left_out_of(ranking.to_dict()))
+            return ranking
         return self._hand_over(evaluate(self.clip, compare=others, **options))
 
     def _hand_over(self, report: Report) -> Any:
@@ -306,7 +306,7 @@ class Evaluate(MapInputs, KindTask):
         return {"output": self.out, "video": self.clip}
 
     def _names(self) -> list[str]:
-        from vidgen.evaluation.standings import short_names
+        from vidgen.evaluation.ranking import short_names
 
         return short_names(list(map(Path, self.clips))) if len(self.clips) > 1 else [Path(self.clip).stem]
 
@@ -335,10 +335,10 @@ class Evaluate(MapInputs, KindTask):
         is_against_set = len(self.clips) == 1 and (self.reference_set or self.styles)
         return self.out is None and len(places) > 1 and not is_against_set and all(map(is_set, places))
 
-    def _rank(self, others: Mapping[str, str], options: Mapping[str, Any]) -> Standings | ModelComparison:
+    def _rank(self, others: Mapping[str, str], options: Mapping[str, Any]) -> VideoRanking | ModelComparison:
         from vidgen.evaluation.inputs import is_set
         from vidgen.evaluation.model_comparison import compare_models
-        from vidgen.evaluation.standings import rank_videos
+        from vidgen.evaluation.ranking import rank_videos
 
         for name in self.belongings():
             if is_set(getattr(self, name)):
@@ -415,7 +415,7 @@ class Evaluate(MapInputs, KindTask):
             "fail_on_melting": self.fail_on_melting,
         }
 
-    def _write(self, rows: Mapping[str, Report], result: Report | Standings | ModelComparison) -> None:
+    def _write(self, rows: Mapping[str, Report], result: Report | VideoRanking | ModelComparison) -> None:
         """Write the files that are wanted: all of them, or none."""
         from vidgen.evaluation.model_comparison import ModelComparison
         from vidgen.evaluation.report import Report, frames_csv, scores_csv
@@ -508,11 +508,11 @@ class Evaluate(MapInputs, KindTask):
 
     def _answer(self, report: Report) -> list[str]:
         """The sentences, the command that mends what can be mended, and the ranking if there are other videos."""
-        from vidgen.evaluation.sentences import answer, remedy, standings_of
+        from vidgen.evaluation.sentences import answer, ranking_of, remedy
 
         lines = answer(report)
         if lines and report.compared:
-            return [*lines[:-1], *standings_of(report, self.rank_by).lines()]
+            return [*lines[:-1], *ranking_of(report, self.rank_by).lines()]
         return [*lines, *remedy(report, self.clip)]
 
     def enforce(self, result: Any) -> None:

@@ -53,7 +53,7 @@ class Report(Task):
         """
         from vidgen.app.commands.inputs import named_input
         from vidgen.app.pages.report import distinct, write_report
-        from vidgen.evaluation.standings import left_out_of
+        from vidgen.evaluation.ranking import left_out_of
 
         runs: list[Path] = []
         left_out: list[str] = []

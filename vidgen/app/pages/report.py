@@ -25,9 +25,9 @@ from vidgen.app.pages import curves, findings, players, templates
 from vidgen.errors import ConfigError, InputError, printable
 from vidgen.evaluation.compare import compare_reports, distance_from_best, is_contest
 from vidgen.evaluation.metrics.score import METRICS, RENAMED, Score, base_of
+from vidgen.evaluation.ranking import formula_conflict, rate_remark
 from vidgen.evaluation.report import INSPECTED_SCORES, MOTION, STEADINESS, Difference, MetricValue, Provenance, Report
 from vidgen.evaluation.sentences import answer, remedy
-from vidgen.evaluation.standings import formula_conflict, rate_remark
 from vidgen.media import images, paths
 from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, ImageSource, open_source
 from vidgen.media.maps import open_maps

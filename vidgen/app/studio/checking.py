@@ -21,9 +21,9 @@ from vidgen.app.studio.state import Studio
 from vidgen.errors import InputError
 from vidgen.evaluation import answer, evaluate
 from vidgen.evaluation.kinds import DRIFT
+from vidgen.evaluation.ranking import VideoRanking
 from vidgen.evaluation.report import FORMULAS, Crop, Finding, Report, read_reports
 from vidgen.evaluation.sentences import caveats, sentence
-from vidgen.evaluation.standings import Standings
 from vidgen.media.images import encode_jpeg
 from vidgen.system import progress
 
@@ -45,13 +45,13 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         """The videos that were checked, the steadiest first; with several, a sentence that compares them, and its command."""
         project = studio.projects.get(name)
         reels = reels_of(project)
-        reports = Standings.of({reel: report for reel in reels if (report := _stored(project, reel)) is not None}).reports
+        reports = VideoRanking.of({reel: report for reel in reels if (report := _stored(project, reel)) is not None}).reports
         videos = [{"id": reel, **_described(report, reels[reel], _label_maps(reels, reel))} for reel, report in reports.items()]
         if len(reports) < 2:
             return {"videos": videos, "ranking": None}
         titles = [reels[reel].title for reel in reports]
         titles = [title if titles.count(title) == 1 else reels[reel].path.name for title, reel in zip(titles, reports, strict=True)]
-        conclusion = Standings(dict(zip(titles, reports.values(), strict=True))).conclusion()
+        conclusion = VideoRanking(dict(zip(titles, reports.values(), strict=True))).conclusion()
         command = shell_line(["evaluate", *(reels[reel].path for reel in reports)])
         return {"videos": videos, "ranking": {"conclusion": conclusion, "command": command}}
 

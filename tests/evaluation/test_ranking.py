@@ -82,9 +82,9 @@ def test_the_page_of_two_models_names_a_video_without_a_partner(monkeypatch: pyt
 def test_there_is_no_mean_of_a_score_that_a_clip_lacks() -> None:
     write_videos("out/a.mp4")
     write_clip(Path("out/still.mp4"), smooth_frames(1))
-    standings = rank_videos(["out"], protocol="vbench", consistency=False)
-    assert standings.to_dict()["means"] == {"vbench_temporal_flickering": None}
-    assert standings.lines_of_means() == ["No mean vbench_temporal_flickering of all videos, since it is missing for still."]
+    ranking = rank_videos(["out"], protocol="vbench", consistency=False)
+    assert ranking.to_dict()["means"] == {"vbench_temporal_flickering": None}
+    assert ranking.lines_of_means() == ["No mean vbench_temporal_flickering of all videos, since it is missing for still."]
 
 
 def test_a_copy_with_sound_counts_once_but_another_clip_of_such_a_name_counts() -> None:

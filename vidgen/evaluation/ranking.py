@@ -32,7 +32,7 @@ _BEST = {STEADINESS: "is the steadiest", CONSISTENCY: "is the most consistent", 
 
 
 @dataclass(frozen=True)
-class Standings:
+class VideoRanking:
     """Videos, by name, in the order of a score; those without it come last.
 
     Attributes:
@@ -45,12 +45,12 @@ class Standings:
     rank_by: str = STEADINESS
 
     @staticmethod
-    def of(reports: Mapping[str, Report], unreadable: Sequence[str] = (), rank_by: str = STEADINESS) -> Standings:
+    def of(reports: Mapping[str, Report], unreadable: Sequence[str] = (), rank_by: str = STEADINESS) -> VideoRanking:
         """Put reports in order."""
         order = sorted(
             reports.items(), key=lambda item: math.inf if (value := item[1].get(rank_by)) is None else -merit(rank_by, value)
         )
-        return Standings(dict(order), unreadable, rank_by)
+        return VideoRanking(dict(order), unreadable, rank_by)
 
     def table(self) -> list[str]:
         """A line for each video, after a heading."""
@@ -147,7 +147,7 @@ def left_out_of(ranking: Mapping[str, Any]) -> list[str]:
     return left_out_videos(*(list(map(str, names)) if isinstance(names, list) else [] for names in lists))
 
 
-def rank_videos(places: Sequence[str | Path], *, rank_by: str = STEADINESS, **options: Any) -> Standings:
+def rank_videos(places: Sequence[str | Path], *, rank_by: str = STEADINESS, **options: Any) -> VideoRanking:
     """Measure videos, folders of videos or patterns, and rank them; `options` are those of `evaluate`.
 
     Args:
@@ -159,7 +159,7 @@ def rank_videos(places: Sequence[str | Path], *, rank_by: str = STEADINESS, **op
     clips = without_copies(list(dict.fromkeys(clip for place in places for clip in _clips_at(place))))
     reports, unreadable = measure_all(clips, options_for(rank_by, options))
     names = dict(zip(clips, short_names(clips), strict=True))
-    return Standings.of({names[clip]: report for clip, report in reports.items()}, unreadable, rank_by)
+    return VideoRanking.of({names[clip]: report for clip, report in reports.items()}, unreadable, rank_by)
 
 
 def _clips_at(place: str | Path) -> list[Path]:

@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 import pytest
 
-from tests.evaluation.metrics.test_packaging import saved
+from tests.evaluation.metrics.test_letterbox import saved
 from tests.evaluation.test_findings import inspect, pan
 from tools.benchmarks import corrupt
 from vidgen.app.cli import main

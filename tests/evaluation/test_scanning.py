@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.evaluation.metrics.test_packaging import saved
+from tests.evaluation.metrics.test_letterbox import saved
 from tests.evaluation.test_findings import inspect, pan
 from tools.benchmarks import corrupt
 from vidgen.evaluation import scanning
-from vidgen.evaluation.metrics import packaging
+from vidgen.evaluation.metrics import letterbox
 from vidgen.media.frames import MappedSource, open_source
 
 
@@ -25,7 +25,7 @@ class Counting(MappedSource):
 @pytest.mark.mostly_long
 @pytest.mark.parametrize(("change", "room", "num_decoded"), [(corrupt.unchanged, 3, 4), (corrupt.bars, 4, 4), (corrupt.bars, 3, 8)])
 def test_frames_are_decoded_once_if_those_with_bars_fit_in_memory(tmp_path: Path, monkeypatch, change, room: int, num_decoded: int):
-    monkeypatch.setattr(packaging, "NUM_PROBE_FRAMES", 3)
+    monkeypatch.setattr(letterbox, "NUM_PROBE_FRAMES", 3)
     monkeypatch.setattr(scanning, "MAX_KEPT_FRAMES", room)
     video = open_source(saved(tmp_path / "video.mkv", change(pan(4))))
     frames, source = list(video), Counting(video)

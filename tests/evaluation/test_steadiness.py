@@ -9,7 +9,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from tests.evaluation.metrics.test_packaging import saved
+from tests.evaluation.metrics.test_letterbox import saved
 from tests.evaluation.test_findings import inspect, pan
 from tests.evaluation.test_measure import save_video
 from tools.benchmarks import corrupt

@@ -311,7 +311,7 @@ def dither(frames: Frames) -> Frames:
     return np.stack([image.quantize(palette=image.quantize(method=Image.Quantize.FASTOCTREE)).convert("RGB") for image in images])
 
 
-PACKAGINGS = (bars, border, caption, shrink, dither)
+DELIVERIES = (bars, border, caption, shrink, dither)
 """Changes that leave the content of a video as it is."""
 
 

@@ -24,7 +24,7 @@ import av
 import click
 import fast_motion
 import numpy as np
-from corrupt import CHEATS, CONVERSIONS, FAULTS, HARMLESS, PACKAGINGS, UNMATCHED, Fault, Frames, dither, morph
+from corrupt import CHEATS, CONVERSIONS, DELIVERIES, FAULTS, HARMLESS, UNMATCHED, Fault, Frames, dither, morph
 from motion_table import motion_rows
 from object_tables import real_rows, swap_rows
 from pop_ins import NUM_FRAMES, POP_FRAME, cutouts, plantings
@@ -58,7 +58,7 @@ FRESH = ["video/cars.mp4", "roads/town"]
 """Ordinary footage that chose no setting; the beginning of every third clip is measured."""
 TIMING = {"frozen", "repeated_frames", "dropped_frames"}
 """Faults that many ordinary clips really have."""
-TABLES = ("people", "fast", "pairs", "ordinary", "packaging", "cheats", "faults", "pops", "harmless", "objects", "motion")
+TABLES = ("people", "fast", "pairs", "ordinary", "letterbox", "cheats", "faults", "pops", "harmless", "objects", "motion")
 SHORT_FRAMES = 20
 """Of fresh clips, and of flickering ones that are changed."""
 NUM_DISAGREEMENTS = 5
@@ -101,7 +101,7 @@ def main(
         makers["ordinary"] = lambda: _ordinary_table(data, min(frames, SHORT_FRAMES))
         makers["fast"] = lambda: _fast_tables(data, height)
         flickering = [pair / "flicker.mp4" for pair in pairs]
-        makers["packaging"] = lambda: _packaging_table(flickering, min(frames, SHORT_FRAMES), height)
+        makers["letterbox"] = lambda: _letterbox_table(flickering, min(frames, SHORT_FRAMES), height)
         makers["cheats"] = lambda: _cheat_table(flickering, min(frames, SHORT_FRAMES), height)
     if (data / "cityscapes_drives").is_dir():
         makers["objects"] = lambda: _object_tables(data, half)
@@ -244,19 +244,19 @@ def _ordinary_table(data: Path, num_frames: int) -> Iterator[str]:
         yield _line(name, f"{sum(map(bool, wrong))} of {len(paths)}", num_alarms, f"{np.median(scores):.0f}", f"{min(scores):.0f}")
 
 
-def _packaging_table(paths: Sequence[Path], num_frames: int, height: int) -> Iterator[str]:
-    """Measure by how many points each packaging changes the scores of flickering videos, in either direction."""
+def _letterbox_table(paths: Sequence[Path], num_frames: int, height: int) -> Iterator[str]:
+    """Measure by how many points a letterbox, overlays or compression change the scores of flickering videos, in either direction."""
     gains: dict[str, list[np.ndarray]] = {}
     for path in paths:
         clip = _read(path, num_frames, height)
         plain = _inspected(clip, consistency=True)
-        reports = {str(change.__doc__): _inspected(change(clip), consistency=True) for change in PACKAGINGS}
+        reports = {str(change.__doc__): _inspected(change(clip), consistency=True) for change in DELIVERIES}
         reports["A GIF with ordered dither"] = _as_gif(clip, consistency=True)
         reports |= {f"H.264 at CRF {crf}": _encoded(clip, crf, preset="medium", consistency=True) for crf in (18, 23)}
         for name, report in reports.items():
             before, after = np.array([(each.steadiness, each.consistency) for each in (plain, report)], float)
             gains.setdefault(name, []).append(after - before)
-    yield _heading("packaging", "steadiness: median", "largest", "consistency: median", "largest")
+    yield _heading("change", "steadiness: median", "largest", "consistency: median", "largest")
     for name, rows in gains.items():
         click.echo(f"{name}: {np.round(rows, 1).T.tolist()}", err=True)
         yield _line(name, *(f"{change:.1f}" for change in np.nanquantile(np.abs(rows), [0.5, 1], axis=0).T.flat))

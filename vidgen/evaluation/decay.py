@@ -9,7 +9,7 @@ import numpy as np
 
 from vidgen.evaluation.kinds import DRIFT, KINDS
 from vidgen.evaluation.metrics.drift import DECAYED, RUINED, WINDOW_SECONDS, ShotDrift
-from vidgen.evaluation.metrics.packaging import Packaging
+from vidgen.evaluation.metrics.letterbox import Letterbox
 from vidgen.evaluation.report import Crop, DriftCurve, Finding
 from vidgen.evaluation.severity import MODERATE, SEVERE, severity_of
 
@@ -29,7 +29,7 @@ def drift_curve(shot: ShotDrift, times: Sequence[float]) -> DriftCurve:
     )
 
 
-def decay_finding(shot: ShotDrift, times: Sequence[float], packaging: Packaging) -> Finding:
+def decay_finding(shot: ShotDrift, times: Sequence[float], letterbox: Letterbox) -> Finding:
     """Say when a shot that `has_decayed` begins to, and what changes."""
     peak = int(np.argmax(shot.values))
     rise = max((index + 1 for index in range(peak) if shot.values[index] < ONSET), default=0)
@@ -37,7 +37,7 @@ def decay_finding(shot: ShotDrift, times: Sequence[float], packaging: Packaging)
     first = bisect.bisect_left(times, times[shot.frames[rise]] - WINDOW_SECONDS / 2, lo=shot.first)
     spoiled = MODERATE + (SEVERE - MODERATE) * max(shot.late.drift - DECAYED, 0) / (RUINED - DECAYED)
     shown = dict.fromkeys(round(frame) for frame in np.linspace(shot.first, shot.last, NUM_SHOWN_FRAMES))
-    box = list(packaging.corners)
+    box = list(letterbox.corners)
     return Finding(
         kind=DRIFT,
         severity=severity_of(spoiled),

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from vidgen.evaluation.kinds import KINDS, STUTTER_LOSS
-from vidgen.evaluation.metrics.packaging import Packaging
+from vidgen.evaluation.metrics.letterbox import Letterbox
 from vidgen.evaluation.metrics.steadiness import LINGERING_STEPS
 from vidgen.evaluation.report import MAX_HEAT, Finding
 from vidgen.evaluation.severity import severity_of, spoiled_share
@@ -88,23 +88,23 @@ class FaultLog:
         """Count the frames that are frozen or blank."""
         return sum(span.total for kind in ("frozen", "blank_frames") for span in self._spans.get((kind, None), ()))
 
-    def findings(self, times: Sequence[float], packaging: Packaging, is_unjudged: np.ndarray) -> list[Finding]:
+    def findings(self, times: Sequence[float], letterbox: Letterbox, is_unjudged: np.ndarray) -> list[Finding]:
         """Describe each fault, before it is `graded`.
 
         Args:
             times: seconds at which each frame begins, and the end of the last.
-            packaging: where the picture, which the heat maps cover, lies in the frames.
+            letterbox: where the picture, which the heat maps cover, lies in the frames.
             is_unjudged: bool for each frame; a fault that lies mostly in such frames is left out.
         """
         return [
-            self._finding(kind, label, span, times, packaging)
+            self._finding(kind, label, span, times, letterbox)
             for (kind, label), spans in self._spans.items()
             for span in spans
             if span.count >= KINDS[kind].min_frames
             if kind in _SEEN_WITHOUT_FLOW or is_unjudged[span.first : span.last + 1].mean() < 0.5
         ]
 
-    def _finding(self, name: str, label: str | None, span: _Span, times: Sequence[float], packaging: Packaging) -> Finding:
+    def _finding(self, name: str, label: str | None, span: _Span, times: Sequence[float], letterbox: Letterbox) -> Finding:
         assert span.heat is not None
         kind = KINDS[name]
         amount = span.total if kind.unit == "frames" else span.total / span.count
@@ -113,7 +113,7 @@ class FaultLog:
         seconds = span.count * frame_seconds * (LINGERING_STEPS if kind.is_event else 1)
         spoiled = spoiled_share(seconds / times[-1], area, kind.strength(amount))
         squared_levels = self._squared_levels.get(name)
-        heat = span.heat if span.heat.size == 1 else np.pad(span.heat, packaging.margins(span.heat.shape))
+        heat = span.heat if span.heat.size == 1 else np.pad(span.heat, letterbox.margins(span.heat.shape))
         return Finding(
             kind=name,
             severity=severity_of(spoiled),
@@ -123,7 +123,7 @@ class FaultLog:
             worst=times[span.worst],
             worst_frame=span.worst,
             num_frames=span.count,
-            box=_box_of(span.heat, packaging),
+            box=_box_of(span.heat, letterbox),
             area=round(area, 3),
             label=label,
             amount=round(amount, 3),
@@ -134,12 +134,12 @@ class FaultLog:
         )
 
 
-def _box_of(heat: np.ndarray, packaging: Packaging) -> list[int]:
+def _box_of(heat: np.ndarray, letterbox: Letterbox) -> list[int]:
     """Left, top, right and bottom of the cells that have heat, in pixels of the whole frame."""
     rows, columns = np.nonzero(heat)
     corners = np.array([[columns.min(), rows.min()], [columns.max() + 1, rows.max() + 1]])
-    in_picture = corners * packaging.picture_size[::-1] // heat.shape[::-1]
-    return [int(side) for side in (in_picture + packaging.corners[:2]).flat]
+    in_picture = corners * letterbox.picture_size[::-1] // heat.shape[::-1]
+    return [int(side) for side in (in_picture + letterbox.corners[:2]).flat]
 
 
 def heat_of_box(box: Sequence[int], size: Sequence[int]) -> list[str]:

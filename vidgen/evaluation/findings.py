@@ -66,7 +66,7 @@ class Finder(Meter):
         self._identity = IdentityTracker(hub.load(hub.DINOV2), self._rate) if options.identity else None
         self._layers = _dino_layers(options)
         self._instances = InstanceMaps(options, inputs) if options.has_instances else None
-        self._packaging = inputs.find_packaging()
+        self._letterbox = inputs.find_letterbox()
         self._output: Inspector | None = None
         self._slower: _SlowerCopy | None = None
         self._reference: Inspector | None = None
@@ -77,11 +77,11 @@ class Finder(Meter):
         self._num_frames = 0
         # An edit is one only if the reference has it too.
         self._edited_role = flow_from or "output"
-        self._transitions: TransitionFinder[tuple[_Pixels, float]] = TransitionFinder(None if flow_from else self._packaging)
+        self._transitions: TransitionFinder[tuple[_Pixels, float]] = TransitionFinder(None if flow_from else self._letterbox)
 
     def _begin(self, first: _Pixels) -> Inspector:
         options, shape = self._options, first["output"].shape
-        inspector = partial(Inspector, shape, packaging=self._packaging, formula=options.formula)
+        inspector = partial(Inspector, shape, letterbox=self._letterbox, formula=options.formula)
         is_labels = options.source is not None and is_label_map(first["source"])
         where = options.label_maps
         if where is None and (is_labels or options.labels):
@@ -184,7 +184,7 @@ class Finder(Meter):
             lost_color=lost_color,
             outlines_followed=self._outlines.followed(),
             formulas=FORMULA_SETS[self._options.formula],
-            picture=output.packaging.corners,
+            picture=output.letterbox.corners,
             compared_rate=compared_rate,
             consistency_withheld=None if consistency is None else consistency.reason,
             drift_withheld=None if drift is None else drift.reason,

@@ -19,7 +19,7 @@ from torch import Tensor
 
 from vidgen.errors import InputError
 from vidgen.evaluation.metrics import quality, temporal
-from vidgen.evaluation.metrics.packaging import NUM_PROBE_FRAMES, Packaging, find_packaging
+from vidgen.evaluation.metrics.letterbox import NUM_PROBE_FRAMES, Letterbox, find_letterbox
 from vidgen.evaluation.protocols import Protocol
 from vidgen.evaluation.scanning import scan
 from vidgen.media.arrays import RECOGNIZED, ArrayFormat, holds_ids, is_in_memory
@@ -191,18 +191,18 @@ class Inputs:
         height, width = common_size(displayed, self._height)
         self.size = height, min(width, *(size[1] for size in sizes.values())) if set(aspects.values()) != {1} else width
 
-    def find_packaging(self) -> Packaging | None:
+    def find_letterbox(self) -> Letterbox | None:
         """Find the output's bars and overlays, before the frames are read. Of a stream, only the beginning can be looked at."""
         stream = self._output
         if isinstance(stream, FrameSource):
-            packaging, self._output = scan(stream)
-            return packaging
+            letterbox, self._output = scan(stream)
+            return letterbox
         frames = pixels_of(stream)
         if isinstance(stream, Sequence):
-            return find_packaging(frames)
+            return find_letterbox(frames)
         beginning = [pixels.copy() for pixels in islice(frames, NUM_PROBE_FRAMES)]  # a generator may reuse its array
         self._output = chain(beginning, frames)
-        return find_packaging(beginning)
+        return find_letterbox(beginning)
 
     def in_step(self, stream: Iterable[Any]) -> Iterator[Any]:
         """The frames of a stream at the rate of these inputs."""

@@ -19,8 +19,8 @@ from vidgen.evaluation.metrics.changes import Changes, ChangeTracker
 from vidgen.evaluation.metrics.consistency import ConsistencyMeter, PatchLayers, deliberate_cuts
 from vidgen.evaluation.metrics.dither import remove_ordered_dither
 from vidgen.evaluation.metrics.drift import MIN_SHOT_SECONDS, MIN_VIDEO_SECONDS, DriftMeter, ShotDrift
+from vidgen.evaluation.metrics.letterbox import Letterbox
 from vidgen.evaluation.metrics.melting import MeltFinder
-from vidgen.evaluation.metrics.packaging import Packaging
 from vidgen.evaluation.metrics.score import Score
 from vidgen.evaluation.metrics.steadiness import SteadinessMeter
 from vidgen.evaluation.metrics.transitions import with_transitions
@@ -54,7 +54,7 @@ class Inspector:
         shape: its height and width.
         rate: frames per second, for frames that come without a time.
         names: of the classes of `Expected`.
-        packaging: what to leave out of each frame.
+        letterbox: what to leave out of each frame.
         layers: the features of DINOv2, to measure the consistency and the drift, and to find objects that melt.
         finds_morphing: false for a reference, which excuses no change of identity.
         formula: a key of `report.FORMULA_SETS`.
@@ -74,14 +74,14 @@ class Inspector:
         names: Sequence[str] = (),
         identity: IdentityTracker | None = None,
         *,
-        packaging: Packaging | None = None,
+        letterbox: Letterbox | None = None,
         layers: PatchLayers | None = None,
         finds_morphing: bool = True,
         formula: int = LATEST_FORMULA,
     ) -> None:
         self._allows_for_motion = allows = formula >= FIRST_FORMULA_FOR_FAST_MOTION
-        self.packaging = packaging or Packaging.none(shape)
-        self.tracker = ChangeTracker(self.packaging.picture_size, self.packaging.overlay, reaches_far=allows)
+        self.letterbox = letterbox or Letterbox.none(shape)
+        self.tracker = ChangeTracker(self.letterbox.picture_size, self.letterbox.overlay, reaches_far=allows)
         self.cuts: list[int] = []
         self.times = array("d")
         self.content = Content()
@@ -129,7 +129,7 @@ class Inspector:
         self, pixels: np.ndarray, expected: Expected | None = None, seconds: float | None = None, *, is_transition: bool = False
     ) -> Changes:
         """Take the next frame, uint8 [H,W,3], which is shown from a time on. Those of a fade or a dissolve are not judged."""
-        pixels = remove_ordered_dither(self.packaging.crop(pixels))
+        pixels = remove_ordered_dither(self.letterbox.crop(pixels))
         changes = self.tracker.step(pixels)
         self._advance(seconds)
         self.content.add(changes.color)
@@ -169,11 +169,11 @@ class Inspector:
         if self._consistency is not None and self._finds_morphing:
             for morphing in self._consistency.morphings(deliberate_cuts(self.cuts, self.times)):
                 self._note_change("morphing", *morphing)
-        melts = [] if self._melts is None else melt_findings(self._melts.finish(), self.times, self.packaging)
+        melts = [] if self._melts is None else melt_findings(self._melts.finish(), self.times, self.letterbox)
         if self.times[-1] >= MIN_VIDEO_SECONDS:
             self.drifts = self._drift.finish()
-        decays = [decay_finding(shot, self.times, self.packaging) for shot in self.drifts if shot.has_decayed]
-        return [*self.faults.findings(self.times, self.packaging, self.unjudged()), *melts, *decays]
+        decays = [decay_finding(shot, self.times, self.letterbox) for shot in self.drifts if shot.has_decayed]
+        return [*self.faults.findings(self.times, self.letterbox, self.unjudged()), *melts, *decays]
 
     def unjudged(self) -> np.ndarray:
         """Find the frames around which most overlap too little to tell a fault from what was filmed; bool [T]."""
@@ -334,11 +334,11 @@ def inspect_video(source: FrameSource) -> tuple[Score, list[Finding]]:
     Raises:
         InputError: a frame cannot be read.
     """
-    packaging, source = scan(source)
-    inspector = Inspector(source.size, float(source.frame_rate), packaging=packaging)
+    letterbox, source = scan(source)
+    inspector = Inspector(source.size, float(source.frame_rate), letterbox=letterbox)
     frames = progress.follow(timed(source, source.frame_rate), f"inspecting {source.name}", source.num_frames)
     duration = 0.0
-    for (start, end, frame), is_transition in with_transitions(frames, lambda each: (each[2].pixels, float(each[0])), packaging):
+    for (start, end, frame), is_transition in with_transitions(frames, lambda each: (each[2].pixels, float(each[0])), letterbox):
         inspector.add(frame.pixels, seconds=float(start), is_transition=is_transition)
         duration = float(end)
     findings = inspector.finish(duration)

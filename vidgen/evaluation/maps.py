@@ -76,7 +76,7 @@ class LabelMaps:
             return Expected(flow, classes)
         pixels = self.whole = self._table.read(frame)
         # The camera is estimated from the whole map, whatever the output's bars hide of it.
-        (top, bottom), (left, right) = output.packaging.margins((height, width))
+        (top, bottom), (left, right) = output.letterbox.margins((height, width))
         small = cv2.resize(pixels.astype(np.int16), (left + width + right, top + height + bottom), interpolation=cv2.INTER_NEAREST)
         picture = np.s_[top : top + height, left : left + width]
         self.classes = small[picture]

@@ -8,8 +8,8 @@ import numpy as np
 
 from vidgen.evaluation.fault_log import heat_of_box
 from vidgen.evaluation.kinds import KINDS, MELTING
+from vidgen.evaluation.metrics.letterbox import Letterbox
 from vidgen.evaluation.metrics.melting import Melt
-from vidgen.evaluation.metrics.packaging import Packaging
 from vidgen.evaluation.report import Crop, Finding
 from vidgen.evaluation.severity import MODERATE, severity_of, spoiled_share
 
@@ -19,13 +19,13 @@ CROPS_PER_SIDE = 3
 """Frames that are shown before the worst step, and after it."""
 
 
-def melt_findings(melts: Iterable[Melt], times: Sequence[float], packaging: Packaging) -> list[Finding]:
+def melt_findings(melts: Iterable[Melt], times: Sequence[float], letterbox: Letterbox) -> list[Finding]:
     """Describe each object that melts.
 
     Args:
         melts: in the order of time.
         times: seconds at which each frame begins, and the end of the last.
-        packaging: where the picture lies in the frames.
+        letterbox: where the picture lies in the frames.
     """
     groups: list[list[Melt]] = []
     for melt in melts:
@@ -34,7 +34,7 @@ def melt_findings(melts: Iterable[Melt], times: Sequence[float], packaging: Pack
             groups.append([melt])
         else:
             own.append(melt)
-    return [_finding(group, times, packaging) for group in groups]
+    return [_finding(group, times, letterbox) for group in groups]
 
 
 def _continues(earlier: Melt, melt: Melt, times: Sequence[float]) -> bool:
@@ -49,9 +49,9 @@ def _box_at(melt: Melt, frame: int) -> np.ndarray:
     return (melt.box + (frame - melt.frame) * np.tile(melt.motion, 2)).clip(0, 1)
 
 
-def _finding(group: Sequence[Melt], times: Sequence[float], packaging: Packaging) -> Finding:
+def _finding(group: Sequence[Melt], times: Sequence[float], letterbox: Letterbox) -> Finding:
     def in_pixels(box: np.ndarray) -> list[int]:
-        return np.rint(box * np.tile(packaging.picture_size[::-1], 2) + packaging.corners[:2] * 2).astype(int).tolist()
+        return np.rint(box * np.tile(letterbox.picture_size[::-1], 2) + letterbox.corners[:2] * 2).astype(int).tolist()
 
     worst = max(group, key=lambda melt: melt.change)
     shown = range(max(worst.frame - CROPS_PER_SIDE, 0), min(worst.frame + CROPS_PER_SIDE, len(times) - 1))
@@ -73,6 +73,6 @@ def _finding(group: Sequence[Melt], times: Sequence[float], packaging: Packaging
         area=round(area, 3),
         amount=round(worst.change, 3),
         unit=KINDS[MELTING].unit,
-        heat=heat_of_box(box, packaging.size),
+        heat=heat_of_box(box, letterbox.size),
         crops=[Crop(frame=frame, time=times[frame], box=in_pixels(_box_at(worst, frame))) for frame in shown],
     )

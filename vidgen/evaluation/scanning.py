@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from vidgen.evaluation.metrics.packaging import Packaging, find_packaging
+from vidgen.evaluation.metrics.letterbox import Letterbox, find_letterbox
 from vidgen.media.frames import Frame, FrameSource, MappedSource
 from vidgen.system import progress
 
@@ -16,14 +16,14 @@ MAX_KEPT_BYTES = 256 << 20
 """Only its last frame proves that a video has bars throughout. One that does not fit is read again."""
 
 
-def scan(source: FrameSource) -> tuple[Packaging | None, FrameSource]:
-    """Find the packaging of a video. Also returns the video, which begins with the frames that were decoded for this.
+def scan(source: FrameSource) -> tuple[Letterbox | None, FrameSource]:
+    """Find the letterbox of a video. Also returns the video, which begins with the frames that were decoded for this.
 
     Raises:
         InputError: a frame cannot be read.
     """
     scanned = _Scanned(source)
-    return find_packaging(progress.follow(scanned.look_ahead(), f"scanning {source.name}", source.num_frames)), scanned
+    return find_letterbox(progress.follow(scanned.look_ahead(), f"scanning {source.name}", source.num_frames)), scanned
 
 
 class _Scanned(MappedSource):

@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 import skimage.data
 
-from tests.evaluation.metrics.test_packaging import saved
+from tests.evaluation.metrics.test_letterbox import saved
 from tests.evaluation.test_findings import PHOTO, inspect, pan
 from vidgen.app.cli import main
 from vidgen.errors import PartialFailure

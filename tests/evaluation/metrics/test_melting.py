@@ -9,15 +9,15 @@ import numpy as np
 import pytest
 import skimage.data
 
-from tests.evaluation.metrics.test_packaging import saved
+from tests.evaluation.metrics.test_letterbox import saved
 from tests.evaluation.test_findings import inspect, pan
 from tools.benchmarks import corrupt
 from vidgen.app.pages.findings import draw
 from vidgen.errors import ConfigError
 from vidgen.evaluation import answer
 from vidgen.evaluation.melts import melt_findings
+from vidgen.evaluation.metrics.letterbox import Letterbox
 from vidgen.evaluation.metrics.melting import STEPS_PER_LOOK, Melt, MeltFinder
-from vidgen.evaluation.metrics.packaging import Packaging
 from vidgen.media.frames import open_source
 
 SIDE = 20
@@ -96,7 +96,7 @@ def test_changes_of_one_place_are_one_finding_however_long_the_video() -> None:
         return Melt(frame, np.array([left, 0.5, left + 0.05, 0.6]), np.array([0.02, 0.0]), change)
 
     melts = melt(10, 0.2, 0.2), melt(11, 0.7, 0.2), melt(14, 0.28, 0.3), melt(90, 0.28, 0.2)
-    joined, *others = melt_findings(melts, np.arange(2001) / 10, Packaging.none((100, 200, 3)))
+    joined, *others = melt_findings(melts, np.arange(2001) / 10, Letterbox.none((100, 200, 3)))
     assert [each.worst_frame for each in others] == [11, 90]
     assert (joined.start, joined.worst, joined.end, joined.severity) == (0.9, 1.4, 1.5, "moderate")
     assert [(crop.frame, crop.box[0]) for crop in joined.crops] == [(frame, 4 * frame) for frame in range(11, 17)]

@@ -17,7 +17,7 @@ import numpy as np
 from flow.dis import DisSearch
 from vidgen.evaluation.metrics.consistency import MIN_SHOT_SECONDS
 from vidgen.evaluation.metrics.far_flow import far_flow
-from vidgen.evaluation.metrics.packaging import Packaging
+from vidgen.evaluation.metrics.letterbox import Letterbox
 from vidgen.media.imaging.masks import blurred
 from vidgen.media.imaging.motion import warp
 
@@ -74,11 +74,11 @@ class TransitionFinder(Generic[T]):
     """Takes the frames of a video, and gives them back up to `MAX_SECONDS` later, with whether each is part of a transition.
 
     Args:
-        packaging: what to leave out of each frame.
+        letterbox: what to leave out of each frame.
     """
 
-    def __init__(self, packaging: Packaging | None = None) -> None:
-        self._packaging = packaging
+    def __init__(self, letterbox: Letterbox | None = None) -> None:
+        self._letterbox = letterbox
         self._frames: deque[_Delayed[T]] = deque()
         self._num_marked = 0  # of the next frames
         self._fade: _Fade | None = None
@@ -87,8 +87,8 @@ class TransitionFinder(Generic[T]):
 
     def add(self, item: T, pixels: np.ndarray, seconds: float) -> Iterator[tuple[T, bool]]:
         """Take a frame, uint8 [H,W,3], with anything that belongs to it; yield the items that are decided by now."""
-        if self._packaging is not None:
-            pixels = self._packaging.crop(pixels)
+        if self._letterbox is not None:
+            pixels = self._letterbox.crop(pixels)
         step = max(min(pixels.shape[:2]) // _SAMPLED_ROWS, 1)
         sketch = cv2.resize(pixels[::step, ::step], _SKETCH_SIZE, interpolation=cv2.INTER_AREA).astype(np.float32)
         variance = float(np.mean((sketch - cv2.blur(sketch, _SURROUNDINGS)) ** 2))
@@ -147,10 +147,10 @@ class TransitionFinder(Generic[T]):
 
 
 def with_transitions(
-    items: Iterable[T], frame_of: Callable[[T], tuple[np.ndarray, float]], packaging: Packaging | None = None
+    items: Iterable[T], frame_of: Callable[[T], tuple[np.ndarray, float]], letterbox: Letterbox | None = None
 ) -> Iterator[tuple[T, bool]]:
     """Yield each item with whether it is part of a transition; `frame_of` gives its pixels and its seconds."""
-    finder: TransitionFinder[T] = TransitionFinder(packaging)
+    finder: TransitionFinder[T] = TransitionFinder(letterbox)
     for item in items:
         yield from finder.add(item, *frame_of(item))
     yield from finder.finish()

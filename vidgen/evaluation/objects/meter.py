@@ -91,7 +91,7 @@ class ObjectMeter:
             self._follower.forget()
         flow = resized_flow(inspector.tracker.flow, self._size[::-1])
         regions = self._follower.step(find_regions(self._fitted(instances), self._fitted(classes), self._names), flow)
-        picture = cv2.resize(inspector.packaging.crop(pixels), self._size, interpolation=cv2.INTER_AREA)
+        picture = cv2.resize(inspector.letterbox.crop(pixels), self._size, interpolation=cv2.INTER_AREA)
         frame = len(inspector.times) - 1
         for number, view in self._viewer.step(frame, picture, flow, regions).items():
             if view.area >= MIN_AREA:
@@ -126,7 +126,7 @@ class ObjectMeter:
         if values is None:
             return None
         return cv2.resize(
-            self._inspector.packaging.crop(values).astype(np.int32), self._size, interpolation=cv2.INTER_NEAREST_EXACT
+            self._inspector.letterbox.crop(values).astype(np.int32), self._size, interpolation=cv2.INTER_NEAREST_EXACT
         )
 
     def _judge_those_gone(self) -> None:
@@ -143,8 +143,8 @@ class ObjectMeter:
         return [next(free) if identity is None else identity for identity in given]
 
     def _finding(self, identity: int, one: _Object, seen: _Seen) -> Finding:
-        times, packaging, kind = self._inspector.times, self._inspector.packaging, KINDS[OBJECT_CHANGE]
-        boxes = np.rint(seen.boxes * np.tile(packaging.picture_size[::-1], 2) + packaging.corners[:2] * 2).astype(int).tolist()
+        times, letterbox, kind = self._inspector.times, self._inspector.letterbox, KINDS[OBJECT_CHANGE]
+        boxes = np.rint(seen.boxes * np.tile(letterbox.picture_size[::-1], 2) + letterbox.corners[:2] * 2).astype(int).tolist()
         crops = [Crop(frame=frame, time=times[frame], box=box) for frame, box in zip(seen.frames, boxes, strict=True)]
         before, now = crops[seen.middle - 1 : seen.middle + 1]
         colors = [] if seen.change.colors is None else [color_name(color) for color in seen.change.colors]
@@ -163,7 +163,7 @@ class ObjectMeter:
             label=one.label,
             amount=round(seen.change.amount, 3),
             unit=kind.unit,
-            heat=heat_of_box(now.box, packaging.size),
+            heat=heat_of_box(now.box, letterbox.size),
             object_id=identity,
             colors=colors if len(set(colors)) == 2 else None,
             crops=crops,

@@ -37,10 +37,10 @@ MIN_PICTURE_PIXELS = 16
 MIN_OVERLAY_SHARE = 0.001
 """Of the picture; fewer pixels are chance."""
 NUM_PROBE_FRAMES = 32
-"""If so many frames have no packaging, the video has none."""
+"""If so many frames have neither a letterbox nor overlays, the video has none."""
 
 
-class Packaging(NamedTuple):
+class Letterbox(NamedTuple):
     """Where the picture lies in the frames of a video, and what covers it.
 
     Attributes:
@@ -54,9 +54,9 @@ class Packaging(NamedTuple):
     overlay: np.ndarray | None = None
 
     @staticmethod
-    def none(shape: Sequence[int]) -> Packaging:
+    def none(shape: Sequence[int]) -> Letterbox:
         """Describe frames that hold nothing but their picture."""
-        return Packaging((shape[0], shape[1]), np.s_[0 : shape[0], 0 : shape[1]])
+        return Letterbox((shape[0], shape[1]), np.s_[0 : shape[0], 0 : shape[1]])
 
     @property
     def picture_size(self) -> tuple[int, int]:
@@ -80,8 +80,8 @@ class Packaging(NamedTuple):
         return np.rint(pixels * np.divide(shape[:2], self.picture_size)[:, None]).astype(int)
 
 
-def find_packaging(frames: Iterable[np.ndarray]) -> Packaging | None:
-    """Find the packaging that all frames, uint8 [H,W,3], have. Reads only as many as it takes to see that there is none."""
+def find_letterbox(frames: Iterable[np.ndarray]) -> Letterbox | None:
+    """Find the letterbox and the overlays of all frames, uint8 [H,W,3]. Reads only as many as it takes to see there are none."""
     grays = (cv2.cvtColor(np.ascontiguousarray(pixels), cv2.COLOR_RGB2GRAY) for pixels in frames)
     first = next(grays, None)
     if first is None or min(first.shape) <= MIN_PICTURE_PIXELS:
@@ -89,8 +89,8 @@ def find_packaging(frames: Iterable[np.ndarray]) -> Packaging | None:
     darkest, brightest, total = first.copy(), first.copy(), first.astype(np.float64)
     count = 1
 
-    def so_far() -> Packaging | None:
-        return _packaging_of((total / count).astype(np.float32), brightest - darkest)
+    def so_far() -> Letterbox | None:
+        return _letterbox_of((total / count).astype(np.float32), brightest - darkest)
 
     for count, gray in enumerate(grays, 2):
         if gray.shape != first.shape:
@@ -105,15 +105,15 @@ def find_packaging(frames: Iterable[np.ndarray]) -> Packaging | None:
     return so_far()
 
 
-def _packaging_of(mean: np.ndarray, spread: np.ndarray) -> Packaging | None:
-    """Find the packaging, given the mean and the range of each pixel over time, [H,W] in gray levels."""
-    whole = Packaging.none(mean.shape)
+def _letterbox_of(mean: np.ndarray, spread: np.ndarray) -> Letterbox | None:
+    """Find the letterbox and the overlays, given the mean and the range of each pixel over time, [H,W] in gray levels."""
+    whole = Letterbox.none(mean.shape)
     rows, columns = whole.box
     for _ in range(2):  # bars may lie within a border, or within other bars
         rows = _picture_rows(mean[:, columns], spread[:, columns], rows)
         columns = _picture_rows(mean[rows].T, spread[rows].T, columns)
     overlay = _overlay(mean[rows, columns], spread[rows, columns])
-    return None if overlay is None and (rows, columns) == whole.box else Packaging(whole.size, (rows, columns), overlay)
+    return None if overlay is None and (rows, columns) == whole.box else Letterbox(whole.size, (rows, columns), overlay)
 
 
 def _picture_rows(mean: np.ndarray, spread: np.ndarray, rows: slice) -> slice:

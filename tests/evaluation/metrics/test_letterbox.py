@@ -14,7 +14,7 @@ from tests.evaluation.test_findings import inspect, pan
 from tools.benchmarks import corrupt
 from vidgen.evaluation.inspection import Inspector
 from vidgen.evaluation.metrics.dither import remove_ordered_dither
-from vidgen.evaluation.metrics.packaging import NUM_PROBE_FRAMES, find_packaging
+from vidgen.evaluation.metrics.letterbox import NUM_PROBE_FRAMES, find_letterbox
 from vidgen.evaluation.ranking import MIN_DIFFERENCE
 from vidgen.media.frames import open_sink
 
@@ -38,7 +38,7 @@ def saved(path: Path, frames: np.ndarray, rate: int = 25) -> Path:
 @pytest.mark.parametrize("seed", range(12))
 def test_bars_of_any_depth_are_found_to_the_pixel(seed: int) -> None:
     frames, corners = with_random_bars(pan(3), np.random.default_rng(seed))
-    assert find_packaging(frames).corners == corners
+    assert find_letterbox(frames).corners == corners
 
 
 @pytest.mark.long
@@ -59,7 +59,7 @@ def test_bars_size_and_dither_keep_the_steadiness_and_a_caption_that_of_the_rest
 
     # What a caption hides is lost, so the rest is compared.
     captioned = corrupt.caption(frames)
-    rest = Inspector(frames.shape[1:], 25, packaging=find_packaging(captioned))
+    rest = Inspector(frames.shape[1:], 25, letterbox=find_letterbox(captioned))
     for frame in frames:
         rest.add(frame)
     rest.finish()
@@ -79,21 +79,21 @@ def test_subtitles_may_change_within_a_bar() -> None:
     frames = corrupt.bars(pan(3))[:, 10:].copy()
     for index, frame in enumerate(frames):
         cv2.putText(frame, f"Line {index}", (100, 240), 0, 0.7, (255, 255, 255), 2)
-    assert find_packaging(frames).corners == [0, 34, 320, 210]
+    assert find_letterbox(frames).corners == [0, 34, 320, 210]
 
 
-def test_scenery_before_a_tripod_and_bars_that_end_are_no_packaging() -> None:
+def test_scenery_before_a_tripod_and_bars_that_end_are_no_letterbox() -> None:
     tripod = pan(4, speed=0)
     tripod[:, 60:100, 100:160] = pan(4)[:, :40, :60]
-    assert find_packaging(tripod) is None
+    assert find_letterbox(tripod) is None
     opening = pan(NUM_PROBE_FRAMES + 2)
     opening[:-1, :30] = 0
-    assert find_packaging(opening) is None
+    assert find_letterbox(opening) is None
 
 
 def test_a_plain_video_is_not_read_to_its_end() -> None:
     frames = iter(pan(NUM_PROBE_FRAMES + 5))
-    assert find_packaging(frames) is None
+    assert find_letterbox(frames) is None
     assert len(list(frames)) == 5
 
 

@@ -245,7 +245,7 @@ def _ordinary_table(data: Path, num_frames: int) -> Iterator[str]:
 
 
 def _letterbox_table(paths: Sequence[Path], num_frames: int, height: int) -> Iterator[str]:
-    """Measure by how many points a letterbox, overlays or compression change the scores of flickering videos, in either direction."""
+    """Measure by how many points a letterbox, overlays or compression change the scores of flickering videos, either way."""
     gains: dict[str, list[np.ndarray]] = {}
     for path in paths:
         clip = _read(path, num_frames, height)

@@ -133,7 +133,7 @@ def _of_weights(
     pretrained: Mapping[str, Path] | None,
     compiler: str | None,
 ) -> Parts:
-    with tuning.importing_torch():
+    with tuning.importing("torch"):
         from vidgen.inference.backends.pytorch import TorchBackend
         from vidgen.models.runtime import Runtime
         from vidgen.models.weights.model_file import ModelCard, fill

@@ -41,12 +41,12 @@ def is_tuned() -> bool:
 
 
 @contextmanager
-def importing_torch() -> Iterator[None]:
-    """Keep the garbage collector away from what the first import of torch creates, in vidgen's own programs.
+def importing(library: str) -> Iterator[None]:
+    """Keep the garbage collector away from what the first import of a large library creates, in vidgen's own programs.
 
     Those objects live as long as the process. Searching them again and again takes a tenth of a short command.
     """
-    if not _is_tuned or "torch" in sys.modules or not gc.isenabled():
+    if not _is_tuned or library in sys.modules or not gc.isenabled():
         yield
         return
     gc.disable()

@@ -1,4 +1,4 @@
-"""Formulas that are written once: torch calls them with whole tensors, and a `vidgen.models.kernels.loops.Kernel` with single numbers.
+"""Formulas that are written once: torch calls them with whole tensors, and a `loops.Kernel` with single numbers.
 
 A formula is marked `jitable`. It uses arithmetic, comparisons, `abs`, named tuples, other formulas and the primitives below, which
 alone are written for both. Its constants are floats, such as `1.0 - x`, because Numba computes `1 - x` in double precision. It

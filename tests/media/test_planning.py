@@ -151,3 +151,14 @@ def test_an_alpha_channel_that_hides_nothing_needs_no_other_format(tmp_path):
     source = open_source(write_clip(tmp_path / "a.gif", smooth_frames(3), codec="gif", pixel_format="rgb8"))
     assert source.color.has_alpha
     assert default_suffix(source, Request()) == ".mp4"
+
+
+def test_sound_that_must_be_converted_is_refused_if_it_is_damaged(tmp_path):
+    path = write_clip(tmp_path / "a.mp4", smooth_frames(12), with_sound=True)
+    with av.open(str(path)) as file:
+        place, size = [(packet.pos, packet.size) for packet in file.demux(audio=0)][3]
+    content = path.read_bytes()
+    path.write_bytes(content[:place] + bytes(size) + content[place + size :])
+    with pytest.raises(InputError, match="would lose its damaged parts of the sound"):
+        copied(open_source(path), tmp_path / "b.webm")
+    assert copied(open_source(path), tmp_path / "b.webm", allow_loss=True).audio is not None

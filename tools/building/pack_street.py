@@ -23,9 +23,9 @@ from vidgen.media.geometry.depth import vanishing_point
 from vidgen.media.label_names import standard_name
 from vidgen.media.label_roles import roles_of
 from vidgen.models.weights import files
-from vidgen.models.weights.model_file import for_use, read_card, start_from
+from vidgen.models.weights.model_file import read_card, start_from
+from vidgen.models.weights.sharing import write_slim
 from vidgen.streets.library.library_file import Cutout, Photo, pack
-from vidgen.system import durable
 
 JPEG_QUALITY = 88
 CAMVID, CITYSCAPES = labels.named("camvid"), labels.named("cityscapes")
@@ -78,8 +78,7 @@ def main() -> None:
     translator = card.build()
     start_from(translator, card, weights, file)
     translator.library.fill(library_content(options.library))
-    slim = for_use(card, files.Weights(translator.state_dict(), {}), options.out)
-    durable.write_bytes(options.out, files.pack(slim.tensors, slim.metadata))
+    write_slim(options.out, card, files.Weights(translator.state_dict(), {}), options.out)
 
 
 if __name__ == "__main__":

@@ -109,8 +109,8 @@ def survey(where: str | Path, target: str | Path | None = None, upscale: int | N
     if target is not None:
         return _of_pairs(path, _with_upscale(given_pair(path, Path(paths.expanded(target))).data, upscale))
     if upscale is not None:
-        data, direction_doubt = _for_upscaling(path)
-        return replace(_of_pairs(path, _with_upscale(data, upscale)), direction_doubt=direction_doubt)
+        pairs, direction_doubt = _for_upscaling(path)
+        return replace(_of_pairs(path, _with_upscale(pairs, upscale)), direction_doubt=direction_doubt)
     if rendered.options_of(path) is not None:
         drives = DataSettings(root=path, target="train/images")
         return Survey(path, drives, find_sequences(drives), is_rendered=True)

@@ -73,6 +73,7 @@ nav:
       - Resample, enlarge and blend: recipes/single-images.md
   - Measuring:
       - Measure a video: recipes/measuring.md
+      - Label maps, depth and mattes: recipes/maps.md
       - How far to trust an evaluation: sensitivity.md
       - Perceptual studies: recipes/study.md
       - Optical flow: flow.md

@@ -27,6 +27,7 @@ import torch
 from flow.files import write_flow
 from tests.conftest import REPOSITORY
 from tests.labeling.test_words import boxes, detector, film  # noqa: F401
+from tests.maps import write_frames
 from tests.media_clips import smooth_frames
 from tests.media_clips import write_clip as write_footage
 from tests.models.networks.test_hed import line_detector
@@ -38,6 +39,7 @@ from vidgen.app.commands import demo_street
 from vidgen.data.street import Street, write_clip
 from vidgen.media import images, labels
 from vidgen.media.frames import open_sink
+from vidgen.media.maps import open_maps
 from vidgen.system import durable
 
 HEIGHT, WIDTH, FPS = 48, 96, 12
@@ -417,6 +419,11 @@ def _write_inputs_of(page: str) -> None:
         Path("demo").mkdir(exist_ok=True)
         for name, divisor in (("clean", 1), ("noisy", 2), ("other", 3)):
             write_footage(Path(f"demo/{name}.mp4"), [frame // divisor for frame in clean])
+    if page == "maps":
+        ids = np.stack(list(open_maps("labels.mkv", "labels")))
+        np.save("true_depth.npy", 1 + ids.astype(np.float32))
+        np.save("depth.npy", (1 + ids) * np.random.default_rng(0).uniform(0.9, 1.1, (len(ids), 1, 1)))
+        write_frames(Path("alpha"), np.uint8(255) * (ids == ids[0, -1, 0]))
     if page == "training":
         for number, frame in enumerate(Street(1, HEIGHT, WIDTH, FPS, 0.1).frames(9)):
             images.write_png(Path(f"my_drive/images/{number}.png"), frame.image)

@@ -31,7 +31,7 @@ from vidgen.media.frames import open_source
 from vidgen.media.imaging.motion import fine_flow, reduced
 from vidgen.media.maps import MapKind, open_maps
 from vidgen.media.sources import ArraySource
-from vidgen.system import cpus
+from vidgen.models.runtime import limit_threads
 
 CLIPS = {
     "labels": {"tuning": ("aachen0", "aachen2"), "held-out": ("aachen4",)},
@@ -154,7 +154,7 @@ def main() -> None:
     parser.add_argument("parts", nargs="*", default=[*CLIPS, "speed"])
     parser.add_argument("--clips", choices=("tuning", "held-out", "all"), default="all")
     options = parser.parse_args()
-    cpus.limit(1)
+    limit_threads(1)
     data = options.data
     drives, camvid = f"{data}/cityscapes_drives/{{}}/{{}}", f"{data}/camvid/{{}}/0016E5{{}}"
     parts: dict[str, Callable[[str, Path], Iterator[tuple[str, Row]]]] = {

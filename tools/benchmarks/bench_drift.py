@@ -3,7 +3,7 @@
     python tools/benchmarks/bench_drift.py DATA [--part tuning|held-out] [--scores FOLDER]
 
 DATA has `long/` with clips.csv (file, group, decay from 0 to 3), and real footage in which the camera travels or the light changes.
-Every third prompt and every third real clip are held out: they chose no setting.
+Every third prompt and every third real clip are held out. docs/benchmarks.md says which settings were chosen without them.
 """
 
 from __future__ import annotations

@@ -141,8 +141,6 @@ class Inspector:
             self._add_step(changes, expected)
         self._is_apart.append(not is_transition and (self.is_at_cut or detectors.overlaps_little(changes)))
         self._previous = changes
-        if self.is_at_cut:
-            self._drift.note_cut()
         if is_transition:
             return changes
         if self._consistency is not None:
@@ -273,6 +271,7 @@ class Inspector:
         """End the shot before a transition, or begin the one after it. The cut lies in the middle."""
         if self._transition_start is None:
             self._transition_start = self._frame
+            self._drift.end_shot()
             self._end_repeats()
             self._shots.cut(self._frame)
         elif has_ended:
@@ -300,6 +299,7 @@ class Inspector:
             self._meter.add(changes)
         if is_cut:
             self._is_at_cut = True
+            self._drift.note_cut()
             self.cuts.append(self._frame)
             self._shots.cut(self._frame)
         else:

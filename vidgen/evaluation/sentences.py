@@ -128,6 +128,8 @@ def _drift_sentence(finding: Finding, num_others: int) -> str:
     how = " and ".join(filter(None, [", ".join(others), last]))
     again = f"; {_counted(num_others, 'more shot')}" if num_others else ""
     what = KINDS[DRIFT].sentence.format(start=_time(finding.start), how=how)
+    if not finding.level:
+        what += ", unless that is only new scenery"
     return printable(f"{what} ({finding.severity}; worst at {_time(finding.worst)}{again}).")
 
 
@@ -150,7 +152,7 @@ def _conclusion(report: Report, inspection: Inspection) -> str:
     elif inspection.consistency_withheld and report.steadiness is not None:
         score += f" No consistency score, since {inspection.consistency_withheld}."
     if report.drift is not None:
-        score += f" Drift {report.drift:.0f}, where {DECAYED:.0f} or more is decay."
+        score += f" Drift {report.drift:.0f}, where {DECAYED:.0f} or more suggests decay."
     if report.findings:
         return f"{_verdict_on_findings(report)}: {_counted(len(report.findings), 'finding')} in {length}.{score}"
     if not report.is_judged:

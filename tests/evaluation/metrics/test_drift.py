@@ -37,28 +37,41 @@ def drifts_of(frames: list[Patches | None], rate: float = 3, cuts: tuple[int, ..
     return meter.finish()
 
 
-def test_a_common_shift_counts_in_full_but_new_places_and_new_things_do_not() -> None:
-    assert change_between(patches(), patches(shift=0.2)).drift == pytest.approx(20)
+def test_a_common_shift_counts_in_full_and_new_places_do_not() -> None:
+    assert change_between(patches(), patches(shift=0.2)).shift == pytest.approx(20)
     assert change_between(patches(), patches(tint=20)).drift == pytest.approx(5)
     moved = Patches(*(values[::-1] for values in patches()))
-    assert change_between(patches(), Patches.joined([patches(scene=1), moved])).drift == pytest.approx(0)
+    assert change_between(patches(), moved).drift == pytest.approx(0, abs=1e-6)
+    with_new = change_between(patches(), Patches.joined([patches(scene=1), moved]))
+    assert with_new.shift == pytest.approx(0)
+    assert 15 < with_new.drift < 25  # half of its patches are new
+
+
+def test_new_things_alone_may_be_scenery() -> None:
+    crowded = Patches.joined([patches(), patches(1), patches(2)])
+    (shot,) = drifts_of([patches()] * 6 + [crowded] * 20)
+    assert shot.has_decayed
+    assert shot.may_be_scenery
 
 
 def test_each_shot_is_compared_with_its_own_start_but_a_jump_within_a_scene_begins_none() -> None:
     sound, decaying = drifts_of([patches()] * 15 + [patches(1, shift=0.3 * (step > 5)) for step in range(30)], cuts=(15, 21))
     assert (sound.first, sound.last, sound.has_decayed) == (0, 14, False)
     assert (decaying.first, decaying.has_decayed) == (15, True)
-    assert decaying.late.drift == pytest.approx(30)
+    assert decaying.late.shift == pytest.approx(30)
 
 
 def test_a_stretch_that_is_frozen_counts_for_its_time() -> None:
     (shot,) = drifts_of([patches()] * 15 + [None] * 40 + [patches(shift=0.2)])
-    assert shot.late.drift == pytest.approx(20)
+    assert shot.late.shift == pytest.approx(20)
 
 
 def test_changes_are_named_by_their_size_and_there_is_always_one() -> None:
-    assert Change(20, color=8, chroma=7, contrast=0.02, detail=-0.7, subject=0.1).in_words() == ["detail melts", "colors saturate"]
-    assert Change(20, color=1, chroma=0, contrast=-0.1, detail=0, subject=0.1).in_words() == ["contrast falls"]
+    assert Change(30, 20, color=8, chroma=7, contrast=0.02, detail=-0.7, subject=0.1).in_words() == [
+        "detail melts",
+        "colors saturate",
+    ]
+    assert Change(30, 20, color=1, chroma=0, contrast=-0.1, detail=0, subject=0.1).in_words() == ["contrast falls"]
 
 
 def swaying(seconds: float, rate: int, decay_from: float = np.inf, photo: np.ndarray = PHOTO) -> np.ndarray:
@@ -74,13 +87,13 @@ def swaying(seconds: float, rate: int, decay_from: float = np.inf, photo: np.nda
 
 @pytest.mark.long
 def test_decay_is_found_dated_named_and_shown(real_weights, tmp_path: Path) -> None:
-    report = inspect(saved(tmp_path / "decay.mp4", swaying(10, 4, decay_from=3), 4), fail_if=["drift>16"])
+    report = inspect(saved(tmp_path / "decay.mp4", swaying(10, 4, decay_from=3), 4), fail_if=["drift>24"])
     (finding,) = (each for each in report.findings if each.kind == "drift")
     assert finding.level
     assert 3 <= finding.start <= 6
     assert {"colors saturate", "detail melts"} <= set(finding.changes)
     assert answer(report)[1].startswith(f"The picture decays from {finding.start:.1f} s on: ")
-    assert report.faults == [f"drift is {report.drift:g}, which is > 16"]
+    assert report.faults == [f"drift is {report.drift:g}, which is > 24"]
     (curve,) = report.drift_curves
     assert curve.values[0] < DECAYED / 2 < DECAYED < curve.values[-1]
     report.save(tmp_path / "scores.json")

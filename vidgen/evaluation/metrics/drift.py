@@ -2,11 +2,12 @@
 
 Each patch of the first `START_SECONDS` is matched with the most similar patch of the last `WINDOW_SECONDS`, wherever that lies.
 
-    drift = 100 |mean of (f(match) - f(patch))| + COLOR_WEIGHT mean of (distance in CIELAB's a and b to the matches)
+    shift = 100 |mean of (f(match) - f(patch))| + COLOR_WEIGHT mean of (distance in CIELAB's a and b to the matches)
+    drift = shift + NOVELTY_WEIGHT mean of (cosine distance of each later patch to the most similar one of the start)
 
-f are DINOv2's features halfway through the network, which describe texture as well as things. The differences are averaged as
-vectors: those of new poses and passing scenery point in all directions and cancel, while decay changes everything in the same way.
-Matching from the start onward ignores whatever enters the picture. tools/benchmarks/bench_drift.py measures the score.
+f are DINOv2's features halfway through the network, which describe texture as well as things. In the shift, their differences are
+averaged as vectors: those of new poses and passing scenery point in all directions and mostly cancel, while decay changes everything
+in the same way. The second term sees things that turn into others, but new scenery too. tools/benchmarks/bench_drift.py measures it.
 """
 
 from __future__ import annotations
@@ -31,14 +32,16 @@ MIN_SHOT_SECONDS = 2.0
 """Of the shots in such a video that are judged."""
 LATE_SHARE = 1 / 3
 """Of a shot, over which its curve is averaged to its score."""
-COLOR_WEIGHT = 0.25
+COLOR_WEIGHT, NOVELTY_WEIGHT = 0.25, 50.0
 NUM_COLOR_MATCHES = 5
 """The closest color among so many matches counts, since these features hardly tell a red thing from a blue one."""
 STRUCTURE_LIGHTNESS = 2.0
 """Contrast in CIELAB's L at which a patch counts half."""
-DECAYED, RUINED = 16.0, 28.0
-"""The scores from which a drift is moderate and severe."""
-SAME_SCENE_DISTANCE, OTHER_SCENE_DISTANCE = 0.25, 0.5
+DECAYED, RUINED = 24.0, 40.0
+"""The scores from which a drift is reported, and is severe."""
+MIN_SHIFT = 15.0
+"""Below it, a drift may be only new scenery, and is slight."""
+SAME_SCENE_DISTANCE, OTHER_SCENE_DISTANCE = 0.35, 0.5
 """Of the last features of successive frames. Below the first, a cut is only a jump within the shot; above the second, there is
 a cut even if fast motion hides it."""
 COLOR_LEVELS, CONTRAST_RATIO, DETAIL_RATIO, SUBJECT_DISTANCE = 5.0, 1.15, 1.2, 0.35
@@ -85,12 +88,14 @@ class Change(NamedTuple):
     """How the patches of a window differ from those of the start.
 
     Attributes:
+        drift, shift: see the formula.
         color, chroma: in CIELAB, the distance to the matches, and what the picture has gained.
         contrast, detail: logarithms of their ratios.
         subject: see `SUBJECT_DISTANCE`.
     """
 
     drift: float
+    shift: float
     color: float
     chroma: float
     contrast: float
@@ -124,6 +129,11 @@ class ShotDrift(NamedTuple):
         """Whether its late part has, or its very end is ruined."""
         return self.late.drift >= DECAYED or self.values[-1] >= RUINED
 
+    @property
+    def may_be_scenery(self) -> bool:
+        """Whether the things of its start have changed too little to be sure of a decay."""
+        return self.late.shift < MIN_SHIFT and self.values[-1] < RUINED
+
 
 class _Key(NamedTuple):
     frame: int
@@ -149,7 +159,7 @@ class DriftMeter:
         """Take the next of those frames."""
         limit = SAME_SCENE_DISTANCE if self._has_jumped else OTHER_SCENE_DISTANCE
         if self._start and _scene_distance(self._latest.patches, patches) > limit:
-            self._end_shot()
+            self.end_shot()
         self._has_jumped = False
         key = _Key(frame, seconds, patches)
         if not self._start or seconds - self._start[0].seconds < START_SECONDS:
@@ -163,14 +173,15 @@ class DriftMeter:
 
     def finish(self) -> list[ShotDrift]:
         """List the shots that are long enough to be judged."""
-        self._end_shot()
+        self.end_shot()
         return self._shots
 
     @property
     def _latest(self) -> _Key:
         return (self._window or self._start)[-1]
 
-    def _end_shot(self) -> None:
+    def end_shot(self) -> None:
+        """End the shot, whatever follows."""
         if self._curve and (duration := self._latest.seconds - self._start[0].seconds) >= MIN_SHOT_SECONDS:
             frames, times, changes = zip(*self._curve, strict=True)
             # A frozen stretch has no frames here, so each counts for the time since the one before it.
@@ -185,7 +196,7 @@ def change_between(start: Patches, window: Patches) -> Change:
     similarities = start.early @ window.early.T
     matches = similarities.argmax(axis=1)
     weights = np.maximum(start.weights, window.weights[matches])
-    shift = np.linalg.norm(weights @ (window.early[matches] - start.early)) / weights.sum()
+    common = np.linalg.norm(weights @ (window.early[matches] - start.early)) / weights.sum()
     closest = np.argpartition(-similarities, NUM_COLOR_MATCHES, axis=1)[:, :NUM_COLOR_MATCHES]
     tints = np.linalg.norm(window.colors[closest, 1:] - start.colors[:, None, 1:], axis=2).min(axis=1)
     color = float(np.average(tints, weights=weights))
@@ -193,7 +204,9 @@ def change_between(start: Patches, window: Patches) -> Change:
     contrast, detail = np.log(np.divide(after, before))
     lost = 1 - (start.last @ window.last.T).max(axis=1)
     subject = np.sort(lost * start.weights / start.weights.max())[-len(lost) // 4 :].mean()
-    return Change(float(100 * shift + COLOR_WEIGHT * color), color, later_chroma - chroma, contrast, detail, float(subject))
+    shift = float(100 * common + COLOR_WEIGHT * color)
+    novelty = float(np.mean(1 - similarities.max(axis=0)).clip(0))
+    return Change(shift + NOVELTY_WEIGHT * novelty, shift, color, later_chroma - chroma, contrast, detail, float(subject))
 
 
 def _look(patches: Patches) -> tuple[float, float, float]:

@@ -5,9 +5,10 @@ Each patch of the first `START_SECONDS` is matched with the most similar patch o
     shift = 100 |mean of (f(match) - f(patch))| + COLOR_WEIGHT mean of (distance in CIELAB's a and b to the matches)
     drift = shift + NOVELTY_WEIGHT mean of (cosine distance of each later patch to the most similar one of the start)
 
-f are DINOv2's features halfway through the network, which describe texture as well as things. In the shift, their differences are
-averaged as vectors: those of new poses and passing scenery point in all directions and mostly cancel, while decay changes everything
-in the same way. The second term sees things that turn into others, but new scenery too. tools/benchmarks/bench_drift.py measures it.
+f are DINOv2's features halfway through the network, which describe texture as well as things. In the shift, their differences
+are averaged as vectors: those of new poses and passing scenery point in all directions and mostly cancel, while decay changes
+everything in the same way. The second term sees things that turn into others, but new scenery too.
+tools/benchmarks/bench_drift.py measures the score.
 """
 
 from __future__ import annotations

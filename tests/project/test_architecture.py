@@ -33,6 +33,7 @@ OPENERS = {
     "vidgen.system.durable": "it is the one",
     "vidgen.training.run": "run.lock has no content worth keeping",
     "vidgen.training.recorder": "metrics.jsonl grows by lines, and a half line is dropped on resume",
+    "vidgen.training.data.shards": "tar files in a folder that durable publishes",
     "vidgen.media.sources": "a scratch copy of standard input",
     "vidgen.app.studio.archives": "an archive that goes to the browser as it is packed",
 }
@@ -258,7 +259,7 @@ def test_a_forbidden_import_is_seen(module: str, code: str) -> None:
         ("vidgen.training.data.clips", "torch.load(path, weights_only=True)"),
         ("vidgen.models.weights.state_dicts", "torch.load(path)"),
         ("vidgen.models.weights.state_dicts", "torch.load(path, weights_only=safe)"),
-        ("vidgen.media.video", "cv2.VideoCapture(name)"),
+        ("vidgen.media.decoding", "cv2.VideoCapture(name)"),
         ("vidgen.system.config", "yaml.load(text, Loader=loader)"),
         ("vidgen.app.commands.train", "subprocess.run(line, shell=True)"),
         ("vidgen.app.commands.train", "eval(text)"),

@@ -16,7 +16,7 @@ from av.stream import Disposition
 
 from tests import media_clips
 from vidgen.errors import InputError
-from vidgen.media import frames, tracks, video
+from vidgen.media import decoding, frames, tracks
 from vidgen.media.frames import open_sink
 from vidgen.media.imaging import conditions
 
@@ -698,8 +698,8 @@ def test_a_keyframe_that_needs_the_first_packet_of_its_file_is_read_alone(data_r
 
 
 def test_a_video_is_known_by_its_name():
-    assert video.is_video(Path("A.MP4"))
-    assert not video.is_video(Path("a.png"))
+    assert decoding.is_video(Path("A.MP4"))
+    assert not decoding.is_video(Path("a.png"))
 
 
 def test_the_same_frames_are_written_as_the_same_bytes_whatever_memory_held_before(tmp_path):

@@ -44,8 +44,8 @@ from tools.stress.batches import write_clips
 from vidgen.app import cli
 from vidgen.app.commands import evaluate, label, train, translate
 from vidgen.errors import PartialFailure
+from vidgen.media.decoding import FrameKind
 from vidgen.media.frames import open_source
-from vidgen.media.video import FrameKind
 from vidgen.models import translators
 from vidgen.system import durable
 

@@ -30,7 +30,7 @@ from vidgen.animation.options import Purpose, Shape, SingleImageOptions, Walk
 from vidgen.animation.results import Animation, Plan
 from vidgen.animation.weather import add_weather
 from vidgen.errors import ConfigError, InputError
-from vidgen.media import images, paths, video
+from vidgen.media import decoding, images, paths
 from vidgen.media.arrays import ArrayFormat, InMemory, ValueRange, is_in_memory
 from vidgen.media.frames import FOLDER_FRAME_RATE, open_source
 from vidgen.media.imaging.weather import FALLING, Weather
@@ -336,7 +336,7 @@ def is_clip(source: PictureLike) -> bool:
     if not path.exists() and (paths.is_pattern(str(path)) or paths.is_glob(str(path))):
         return True
     is_gif_of_one_frame = path.suffix.lower() == ".gif" and images.is_still(path)
-    return (video.is_video(path) and not is_gif_of_one_frame) or images.is_animation(path) or path.is_dir()
+    return (decoding.is_video(path) and not is_gif_of_one_frame) or images.is_animation(path) or path.is_dir()
 
 
 def _at_work(image: InputImage, purpose: Purpose, options: SingleImageOptions) -> InputImage:

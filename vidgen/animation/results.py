@@ -20,9 +20,9 @@ from vidgen.animation.images import size_text
 from vidgen.media import film
 from vidgen.media.arrays import UNIT_RANGE, ValueRange, to_tensor
 from vidgen.media.color import SRGB, Color, NativeImage
+from vidgen.media.encoding import Quality
 from vidgen.media.planning import nearest_color
 from vidgen.media.sinks import WITHOUT_ALPHA, is_folder, open_sink, suffix_of
-from vidgen.media.video import Quality
 
 if TYPE_CHECKING:
     from torch import Tensor

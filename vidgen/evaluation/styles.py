@@ -12,7 +12,7 @@ from vidgen.errors import InputError
 from vidgen.evaluation.inputs import as_tensor
 from vidgen.evaluation.metrics.score import Score
 from vidgen.evaluation.metrics.styles import style_retrieval, style_vectors
-from vidgen.media import images, paths, video
+from vidgen.media import decoding, images, paths
 from vidgen.media.frames import open_source, sidecar_path
 
 
@@ -37,7 +37,7 @@ def _files(where: Path, *, videos: bool) -> list[Path]:
     if not where.exists():
         raise paths.missing(where)
     entries = paths.list_folder(where) if where.is_dir() else [where]
-    found = [entry for entry in entries if images.is_image(entry) or (videos and video.is_video(entry))]
+    found = [entry for entry in entries if images.is_image(entry) or (videos and decoding.is_video(entry))]
     if not found:
         raise InputError(f"{paths.display(where)}: has no {'results' if videos else 'style images'}")
     return found

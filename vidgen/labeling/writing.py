@@ -19,11 +19,11 @@ from vidgen.errors import CheckpointError, InputError
 from vidgen.labeling.head import TrainedHead
 from vidgen.labeling.instances import InstanceTracker
 from vidgen.media import images
+from vidgen.media.decoding import FrameKind
 from vidgen.media.frames import FrameSource, open_source, sidecar_path, sink_like
 from vidgen.media.label_reports import clip_fingerprint
 from vidgen.media.labels import LabelTable
 from vidgen.media.places import finds_path, head_path, table_path
-from vidgen.media.video import FrameKind
 from vidgen.system import durable, progress
 
 log = logging.getLogger(__name__)

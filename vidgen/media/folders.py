@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from vidgen.errors import InputError
-from vidgen.media import images, paths, video
+from vidgen.media import decoding, images, paths
 from vidgen.media.conversion import log_once
 from vidgen.system import file_types
 from vidgen.system.platforms import quoted
@@ -38,7 +38,7 @@ class Media(NamedTuple):
 def sort_media(files: Sequence[Path]) -> Media:
     """Tell the videos among the files of one folder from frames, and drop the side files."""
     stills = [file for file in files if images.is_still(file)]
-    videos = [file for file in files if (video.is_video(file) or images.is_animation_name(file)) and file.is_file()]
+    videos = [file for file in files if (decoding.is_video(file) or images.is_animation_name(file)) and file.is_file()]
     videos += _animations_among(stills)
     if all(file.suffix.lower() == ".gif" and images.is_still(file) for file in videos):
         # Next to other images, EXR files are render passes such as depth.
@@ -48,7 +48,7 @@ def sort_media(files: Sequence[Path]) -> Media:
     videos = without_side_files(sorted(videos, key=paths.natural_key))
     if not are_frames(stills, videos):
         return Media(videos, [])
-    are_previews = not any(map(video.is_video, videos))  # animated images, made of the frames
+    are_previews = not any(map(decoding.is_video, videos))  # animated images, made of the frames
     return Media([] if are_previews else videos, stills)
 
 

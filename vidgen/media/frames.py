@@ -14,7 +14,9 @@ from fractions import Fraction
 from pathlib import Path
 
 from vidgen.errors import InputError
-from vidgen.media import folders, images, label_arrays, masks_beside, paths, video
+from vidgen.media import decoding, folders, images, label_arrays, masks_beside, paths
+from vidgen.media.decoding import FrameKind
+from vidgen.media.encoding import Quality
 from vidgen.media.results import write_edited, write_like, write_native
 from vidgen.media.sinks import (
     OUTPUT_SUFFIXES,
@@ -39,7 +41,6 @@ from vidgen.media.sources import (
     StandardInput,
     VideoSource,
 )
-from vidgen.media.video import FrameKind, Quality
 from vidgen.system import file_types
 from vidgen.system.platforms import quoted
 
@@ -129,7 +130,7 @@ def open_source(
         return AnimationSource(path, kind, cut)
     paths.check_file(path)
     source = VideoSource(path, kind, cut, allow_truncated)
-    if path.suffix.lower() == ".gif" and images.count_frames(path) > len(video.read_times(path)[0]):
+    if path.suffix.lower() == ".gif" and images.count_frames(path) > len(decoding.read_times(path)[0]):
         return AnimationSource(path, kind, cut)  # FFmpeg merges frames that state no delay
     return source
 

@@ -15,7 +15,7 @@ from typing import Any
 import pydantic
 
 from vidgen.errors import InputError
-from vidgen.media import paths, video
+from vidgen.media import decoding, paths
 from vidgen.media.frames import FrameSource, open_source, sidecar_path
 from vidgen.system import durable
 
@@ -102,7 +102,7 @@ def are_maps_of(maps: Path, location: Path, clip: FrameSource) -> bool:
 def _twin(location: Path, clip: FrameSource) -> Path | None:
     """Find another video with the stem, size and length of a clip."""
     for file in paths.list_folder(location.parent) if location.is_file() else ():
-        if file.stem == location.stem and file.is_file() and not file.samefile(location) and video.is_video(file):
+        if file.stem == location.stem and file.is_file() and not file.samefile(location) and decoding.is_video(file):
             with suppress(InputError):
                 other = open_source(file)
                 if (other.size, other.count()) == (clip.size, clip.count()):

@@ -16,13 +16,14 @@ import cv2
 import numpy as np
 
 from vidgen.errors import InputError
-from vidgen.media import film, images, paths, tracks, video
+from vidgen.media import encoding, film, images, paths, tracks
 from vidgen.media.color import SRGB, Color
+from vidgen.media.decoding import FrameKind
 from vidgen.media.delays import GIF_TICK, MAX_FRAME_RATE, MILLISECOND, Delays
+from vidgen.media.encoding import Quality
 from vidgen.media.journal import Journal, Packet
 from vidgen.media.presentation import PLAIN, Presentation
 from vidgen.media.sources import FrameSource
-from vidgen.media.video import FrameKind, Quality
 from vidgen.system import durable, file_types
 
 log = logging.getLogger(__name__)
@@ -116,7 +117,7 @@ class FrameSink(ABC):
 class _VideoSink(FrameSink):
     """A video, whose journal holds the encoder's own packets."""
 
-    def __init__(self, name: str, kind: FrameKind, writer: video.VideoWriter) -> None:
+    def __init__(self, name: str, kind: FrameKind, writer: encoding.VideoWriter) -> None:
         super().__init__(name, kind, writer.color)
         self._writer = writer
 
@@ -229,7 +230,7 @@ def _animation(path: Path, name: str, frame_rate: Fraction, quality: Quality) ->
     """Write a GIF frame by frame. The encoders of the other formats need all frames at once."""
     suffix = path.suffix.lower()
     if suffix == ".gif":
-        with video.VideoWriter(
+        with encoding.VideoWriter(
             path, name=name, suffix=suffix, time_base=GIF_TICK, frame_rate=frame_rate, quality=quality
         ) as writer:
             yield Delays(name, GIF_TICK, writer.write)
@@ -404,7 +405,7 @@ def open_sink(
                 delays = writing.enter_context(_animation(temporary, name, frame_rate, quality))
                 sink = _AnimationSink(name, delays, time_base, frame_rate, num_frames)
             else:
-                writer = video.VideoWriter(
+                writer = encoding.VideoWriter(
                     temporary,
                     name=name,
                     suffix=suffix,

@@ -20,12 +20,12 @@ import cv2
 import numpy as np
 
 from vidgen.errors import DamagedVideoError, InputError, LossyLabelsError
-from vidgen.media import containers, film, images, integrity, label_arrays, numbering, paths, tracks, video
+from vidgen.media import containers, decoding, film, images, integrity, label_arrays, numbering, paths, tracks
 from vidgen.media.color import SRGB, Color
 from vidgen.media.conversion import log_once
+from vidgen.media.decoding import FrameKind
 from vidgen.media.imaging.cuts import are_unrelated
 from vidgen.media.sampling import spread_over
-from vidgen.media.video import FrameKind
 from vidgen.system import durable
 
 FOLDER_FRAME_RATE = Fraction(25)
@@ -523,7 +523,7 @@ class VideoSource(_FileSource):
         self.paths = (path,)
         self.name = paths.display(path)
         self._version = integrity.version_of(path)
-        info = video.probe(path, kind=kind)
+        info = decoding.probe(path, kind=kind)
         self._is_truncated = info.is_truncated
         self._checked: set[str] = set()
         if info.is_truncated:
@@ -580,7 +580,7 @@ class VideoSource(_FileSource):
         if self._range is not None:
             first, last = (int(self._all_times()[index]) for index in (self._range[0], self._range[1] - 1))
         try:
-            video.check_frames(self.path, self.kind, first, last, can_seek=first is not None and self._can_seek)
+            decoding.check_frames(self.path, self.kind, first, last, can_seek=first is not None and self._can_seek)
         except DamagedVideoError as error:
             self._accept(error)
         else:
@@ -640,7 +640,7 @@ class VideoSource(_FileSource):
     def _decoded(self, **start: Any) -> Iterator[tuple[np.ndarray, int, int | None]]:
         accepts_damage = self.damage is not None and self.kind != "labels"
         try:
-            yield from video.decode(
+            yield from decoding.decode(
                 self.path,
                 kind=self.kind,
                 color=self._wanted,
@@ -659,7 +659,7 @@ class VideoSource(_FileSource):
     def _all_times(self) -> np.ndarray:
         if self._times is None:
             self._check_packets()
-            self._times, self._can_seek = video.read_times(self.path, is_truncated=self._is_truncated)
+            self._times, self._can_seek = decoding.read_times(self.path, is_truncated=self._is_truncated)
         return self._times
 
     def _check_before_reading(self) -> None:
@@ -706,7 +706,7 @@ class StandardInput(VideoSource):
         Raises:
             LossyLabelsError: the codec is lossy.
         """
-        video.probe(self.path, kind="labels")
+        decoding.probe(self.path, kind="labels")
         other = copy.copy(self)
         other.kind = "labels"
         return other

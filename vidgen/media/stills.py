@@ -12,9 +12,9 @@ from typing import Literal
 import numpy as np
 
 from vidgen.errors import InputError
-from vidgen.media import images, masks_beside, paths, video
+from vidgen.media import decoding, images, masks_beside, paths
+from vidgen.media.decoding import FrameKind
 from vidgen.media.frames import FrameSource, MappedSource
-from vidgen.media.video import FrameKind
 
 Side = Literal["left", "right"]
 _MAX_LIST_BYTES = 64 << 20
@@ -69,7 +69,7 @@ def _images_under(folder: Path, seen: set[tuple[int, int]]) -> Iterator[Path]:
             yield from _images_under(entry, seen)
         elif images.is_still(entry):
             yield entry
-        elif video.is_video(entry):
+        elif decoding.is_video(entry):
             raise InputError(
                 f"{paths.display(entry)}: found a video among images; expected only images",
                 hint="for videos set data.pairs=sequences",

@@ -459,7 +459,7 @@ def test_the_log_goes_to_stderr_as_much_as_is_asked_for(
     flags: list[str], shown: list[str], extra_command: Callable[..., None], capsys: pytest.CaptureFixture[str]
 ) -> None:
     def talk() -> dict[str, str]:
-        log = logging.getLogger("vidgen.media.video")
+        log = logging.getLogger("vidgen.media.decoding")
         log.debug("frame 3")
         log.info("reading")
         log.warning("damaged")

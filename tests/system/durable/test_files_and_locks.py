@@ -437,7 +437,7 @@ for name in ("fcntl", "resource", "pwd", "grp", "termios"):
 from flow import engines, files, synthetic, train
 from vidgen.system import durable; from vidgen import errors
 from vidgen.system import threads
-from vidgen.media import frames, images, integrity, labels, paths, video
+from vidgen.media import frames, images, integrity, labels, paths, decoding
 from vidgen.media.imaging import conditions
 from vidgen.models.scene import edits
 from vidgen.media.imaging import pixels

@@ -30,8 +30,8 @@ from vidgen.system.tasks import (
 
 if TYPE_CHECKING:
     from vidgen.labeling.conditions import ConditionSettings
+    from vidgen.media.decoding import FrameKind
     from vidgen.media.frames import FrameSink
-    from vidgen.media.video import FrameKind
 
 _OF_POINTS = ("pose", "body", "hands", "face")
 _OF_LIMBS = ("pose", "body", "hands")

@@ -15,14 +15,14 @@ from typing import Any
 
 from vidgen.app.jobs import lists
 from vidgen.errors import ConfigError, InputError, OutputError
-from vidgen.media import images, paths, video
+from vidgen.media import decoding, images, paths
 from vidgen.media.frames import OUTPUT_SUFFIXES
 
 MAX_CLIPS = 1_000_000
 """Maximum size of one batch; longer lists must be split."""
 
 
-_FRAME_SUFFIXES = (*images.SUFFIXES, *video.SUFFIXES, images.ANIMATION_SUFFIX, ".npy", ".npz")
+_FRAME_SUFFIXES = (*images.SUFFIXES, *decoding.SUFFIXES, images.ANIMATION_SUFFIX, ".npy", ".npz")
 
 
 @contextmanager
@@ -188,7 +188,7 @@ def marked(out: str, mark: str) -> str:
 def names_file(out: str) -> bool:
     """Whether an output is one file, which cannot hold the results of a batch."""
     path = Path(out)
-    is_known = path.suffix.lower() in (*OUTPUT_SUFFIXES, ".json") or images.is_image(path) or video.is_video(path)
+    is_known = path.suffix.lower() in (*OUTPUT_SUFFIXES, ".json") or images.is_image(path) or decoding.is_video(path)
     return is_known and not out.endswith(("/", os.sep)) and not path.is_dir()
 
 

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from vidgen.errors import InputError
-from vidgen.media import images, paths, video
+from vidgen.media import decoding, images, paths
 from vidgen.media.depth import is_float_file
 from vidgen.media.frames import list_sources
 from vidgen.media.places import labels_beside
@@ -94,7 +94,7 @@ class Companion:
         place = self._folder / identity
         if os.path.lexists(place):
             return place
-        stem = place.stem if images.is_image(place) or video.is_video(place) or images.is_animation_name(place) else place.name
+        stem = place.stem if images.is_image(place) or decoding.is_video(place) or images.is_animation_name(place) else place.name
         if (place.parent / stem).is_dir():
             return place.parent / stem
         if not place.parent.is_dir():
@@ -122,6 +122,6 @@ def _name_of(clip: Path) -> str:
     """The name of a clip without its suffix or cut. Folders have no suffix, even if their name has a dot."""
     path = Path(paths.split_cut(os.fspath(clip))[0])
     has_suffix = not path.is_dir() and (
-        is_float_file(path) or images.is_image(path) or video.is_video(path) or images.is_animation_name(path)
+        is_float_file(path) or images.is_image(path) or decoding.is_video(path) or images.is_animation_name(path)
     )
     return path.stem if has_suffix else path.name

@@ -18,13 +18,13 @@ from vidgen.app.pages import players, templates
 from vidgen.errors import InputError
 from vidgen.media import paths
 from vidgen.media.clock import at_rate
+from vidgen.media.encoding import Quality
 from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, ImageSource, MappedSource, open_sink, open_source
 from vidgen.media.imaging.panels import add_caption, grid
 from vidgen.media.labels import LabelTable
 from vidgen.media.numbering import check_shift
 from vidgen.media.partners import with_one_matrix
 from vidgen.media.places import table_path
-from vidgen.media.video import Quality
 from vidgen.system import durable, progress
 
 View = Literal["side", "wipe", "difference"]

@@ -15,10 +15,10 @@ import cv2
 import numpy as np
 
 from vidgen.app.pages.templates import data_uri, megabytes
+from vidgen.media.encoding import Quality
 from vidgen.media.frames import Frame, open_sink
 from vidgen.media.imaging.label_maps import is_label_map
 from vidgen.media.labels import distinct_colors
-from vidgen.media.video import Quality
 from vidgen.system import progress
 
 PROBED_FRAMES = 32

@@ -22,8 +22,8 @@ from vidgen.app.pages import players, templates
 from vidgen.errors import ConfigError, InputError
 from vidgen.evaluation.study import Kind, Method, Stimulus, Study, with_id
 from vidgen.media import images, paths
+from vidgen.media.encoding import Quality
 from vidgen.media.frames import Frame, FrameSource, ImageSource, files_read, list_sources, open_source
-from vidgen.media.video import Quality
 from vidgen.system import durable, progress
 
 EXPOSURE_SECONDS = 1.0

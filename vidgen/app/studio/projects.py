@@ -22,7 +22,7 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError
 from vidgen.app.studio import archives
 from vidgen.app.studio.recognition import ColoredMaps, recognize_maps
 from vidgen.errors import InputError, VidgenError
-from vidgen.media import images, video
+from vidgen.media import decoding, images
 from vidgen.media.frames import Frame, FrameSource, open_source
 from vidgen.media.imaging import conditions
 from vidgen.media.labels import LabelTable
@@ -518,7 +518,7 @@ def check_clip_name(name: str) -> None:
     Raises:
         InputError: the suffix is not that of a video, an image or an exported project.
     """
-    if not (video.is_video(Path(name)) or images.is_image(Path(name)) or Path(name).suffix.lower() == archives.SUFFIX):
+    if not (decoding.is_video(Path(name)) or images.is_image(Path(name)) or Path(name).suffix.lower() == archives.SUFFIX):
         raise InputError(f"{name}: is neither a video nor an image")
 
 

@@ -12,7 +12,7 @@ from fastapi.concurrency import run_in_threadpool
 from pydantic import Field, NonNegativeInt, TypeAdapter, ValidationError
 
 from vidgen.errors import InputError
-from vidgen.media import folders, images, video
+from vidgen.media import decoding, folders, images
 from vidgen.system import durable
 from vidgen.system.file_types import IMAGES
 
@@ -33,7 +33,7 @@ class Upload(NamedTuple):
     @property
     def is_video(self) -> bool:
         """Whether it is a video or an animated image."""
-        return video.is_video(Path(self.name)) or images.is_animation(self.path)
+        return decoding.is_video(Path(self.name)) or images.is_animation(self.path)
 
     @property
     def is_still(self) -> bool:

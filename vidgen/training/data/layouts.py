@@ -17,7 +17,7 @@ from typing import Any
 import numpy as np
 
 from vidgen.errors import InputError
-from vidgen.media import images, labels, paths, video
+from vidgen.media import decoding, images, labels, paths
 from vidgen.media.conversion import log_once
 from vidgen.media.frames import open_source
 from vidgen.media.imaging.drawings import draw_pose
@@ -423,7 +423,7 @@ def _openpose(folder: Path) -> Iterator[Part]:
         for path in sorted(visible, key=paths.natural_key):
             if path.name.endswith(OPENPOSE_SUFFIX):
                 keypoints.setdefault(path.parent, []).append(path)
-            elif video.is_video(path):
+            elif decoding.is_video(path):
                 clips[path] = [path]
             elif images.is_image(path):
                 clips.setdefault(path.parent, []).append(path)

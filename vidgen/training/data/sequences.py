@@ -18,8 +18,8 @@ from pathlib import Path
 import numpy as np
 
 from vidgen.errors import ConfigError, InputError, VidgenError
+from vidgen.media import decoding
 from vidgen.media import paths as names_of
-from vidgen.media import video
 from vidgen.media.folders import videos_in
 from vidgen.media.frames import Frame, FrameSource, MappedSource, list_sources, open_source
 from vidgen.media.images import GRAY_LEVELS
@@ -488,7 +488,7 @@ def _clips_beside(settings: DataSettings, role: FileInput) -> dict[str, Path]:
 
     If label maps are used, only clips with label maps.
     """
-    videos = [entry for entry in names_of.list_folder(settings.root) if video.is_video(entry) and entry.is_file()]
+    videos = [entry for entry in names_of.list_folder(settings.root) if decoding.is_video(entry) and entry.is_file()]
     marked = {entry.stem.removesuffix(LABELS_MARK): entry for entry in videos if entry.stem.endswith(LABELS_MARK)}
     footage = videos_in(settings.root)
     clips = {entry.stem: entry for entry in footage if not entry.stem.endswith(LABELS_MARK) and not is_generated(entry)}

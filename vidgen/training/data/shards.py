@@ -28,8 +28,8 @@ from typing import Any
 
 from vidgen.errors import InputError, VidgenError
 from vidgen.media import images, paths
+from vidgen.media.decoding import FrameKind
 from vidgen.media.frames import Frame, FrameSource, VideoSource, open_source
-from vidgen.media.video import FrameKind
 from vidgen.system import durable, progress
 
 INDEX = "index.jsonl"

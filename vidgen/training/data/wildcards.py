@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from vidgen.errors import InputError
-from vidgen.media import images, paths, video
+from vidgen.media import decoding, images, paths
 from vidgen.media.folders import without_side_files
 
 
@@ -74,7 +74,7 @@ def _matches(root: Path, place: str) -> Iterator[tuple[list[str], Path]]:
     expression = re.compile("([^/]*)".join(map(re.escape, place.split("*"))) + "$")
     for path in paths.matching_glob(os.fspath(paths.glob_in(root, _glob(place)))):
         match = expression.search(path.as_posix())
-        if match and (path.is_dir() or _is_frame(path) or video.is_video(path)):
+        if match and (path.is_dir() or _is_frame(path) or decoding.is_video(path)):
             parts = list(match.groups())
             if path.is_file() and place.endswith("*"):
                 parts[-1] = "" if parts[-1] == path.suffix[1:] else parts[-1].removesuffix(path.suffix)

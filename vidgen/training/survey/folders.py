@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Literal
 
 from vidgen.errors import InputError
-from vidgen.media import images, masks_beside, paths, video
+from vidgen.media import decoding, images, masks_beside, paths
 from vidgen.models.conditions.settings import ConditionSettings, LabelSettings
 from vidgen.system import file_types
 from vidgen.training.data import rendered_drives as rendered
@@ -115,7 +115,7 @@ def _of_entries(root: Path, entries: Sequence[Path], skip: str | None) -> list[L
     """Read folders and videos that each hold one role, as `images`, `train_A` or `labels/train` do."""
     pair, doubts = pair_of_videos(root, entries)
     held = [entry.name for entry in entries if (pair and entry.name in pair[:2]) or _is_footage(entry)]
-    if not held and any(map(video.is_video, entries)):
+    if not held and any(map(decoding.is_video, entries)):
         return [Layout(DataSettings(root=root, target="."), doubts=doubts)]
     if not held:
         raise InputError(
@@ -132,7 +132,7 @@ def _of_entries(root: Path, entries: Sequence[Path], skip: str | None) -> list[L
 
 def _is_footage(entry: Path) -> bool:
     if not entry.is_dir():
-        return (video.is_video(entry) or images.is_still(entry)) and kind_by_name(entry.name) is not None
+        return (decoding.is_video(entry) or images.is_still(entry)) and kind_by_name(entry.name) is not None
     return holds_frames(entry)
 
 

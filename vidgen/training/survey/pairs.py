@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from vidgen.errors import InputError
-from vidgen.media import images, masks_beside, paths, video
+from vidgen.media import decoding, images, masks_beside, paths
 from vidgen.media.folders import without_side_files
 from vidgen.media.frames import open_source
 from vidgen.media.places import LABELS_MARK, is_generated
@@ -251,7 +251,7 @@ def _is_photo_side(root: Path, inside: dict[str, list[str]], side: str) -> bool:
 def _names_a_part(entry: Path) -> bool:
     """Whether a folder or video is named as a split or as maps. Its name then has a meaning of its own."""
     is_of_maps = kind_by_name(entry.name) in ("labels", "instances") and "gt" not in words_of(entry.name)
-    return (entry.is_dir() or video.is_video(entry)) and (is_of_maps or split_of(entry.name) is not None)
+    return (entry.is_dir() or decoding.is_video(entry)) and (is_of_maps or split_of(entry.name) is not None)
 
 
 def _has_label_maps(entries: Sequence[Path], patterns: Sequence[str]) -> bool:
@@ -261,7 +261,7 @@ def _has_label_maps(entries: Sequence[Path], patterns: Sequence[str]) -> bool:
 
 def _footage(entries: Sequence[Path], *, with_images: bool = True) -> list[Path]:
     """Return the folders and videos among some entries, without those that vidgen wrote; or the images, if they are more."""
-    clips = [entry for entry in entries if entry.is_dir() or (video.is_video(entry) and not is_generated(entry))]
+    clips = [entry for entry in entries if entry.is_dir() or (decoding.is_video(entry) and not is_generated(entry))]
     clips = [clip for clip in without_side_files(clips) if not clip.stem.endswith(LABELS_MARK)]
     frames = [entry for entry in entries if with_images and (images.is_still(entry) or images.is_dpx_or_exr(entry))]
     return max(clips, frames, key=len)

@@ -18,7 +18,7 @@ os.environ.setdefault("PYTORCH_ENABLE_MPS_FALLBACK", "1")  # before 2.13, torch 
 if _clash := shadowing.describe_hidden_flow():
     warnings.warn(_clash, RuntimeWarning, stacklevel=2)  # no error, since parts of vidgen work without it
 
-__version__ = "0.4.0.dev0"
+__version__ = "0.5.0.dev0"
 
 _HOMES = {
     "Animation": "vidgen.animation.results",

@@ -387,7 +387,11 @@ def are_label_maps(where: str | Path) -> bool:
 def _is_label_clip(where: Path) -> bool:
     source = open_source(where, kind="labels")
     first = next(iter(source))
-    if label_arrays.is_array(source.paths[0]) or table_beside(source):
+    if label_arrays.is_array(source.paths[0]):
+        return True
+    if not source.has_clock and open_source(where).paths != source.paths:  # footage, with its masks in the same folder
+        return False
+    if table_beside(source):
         return True
     if min(source.size) < 2 or flat_share(_codes(first)) < MIN_FLAT_SHARE:  # spares footage the search for more frames
         return False

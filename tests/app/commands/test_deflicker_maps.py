@@ -189,3 +189,9 @@ def test_footage_and_flat_pictures_that_flicker_are_no_label_maps():
     assert not are_label_maps(
         write_frames(Path("soft"), np.stack([cv2.GaussianBlur(255 * (ids != WALL).view(np.uint8), (0, 0), 2) for ids in IDS]))
     )
+
+
+def test_footage_with_masks_in_its_folder_is_footage():
+    for index, ids in enumerate(IDS):
+        cv2.imwrite(f"footage/{index:03d}_mask.png", ids)
+    assert not are_label_maps("footage")

@@ -43,6 +43,8 @@ def test_a_pole_that_the_flow_misses_is_neither_eaten_nor_doubled():
     maps = np.full_like(IDS, WALL)
     maps[:, 8:64, 20:22] = POLE
     assert np.array_equal(run(steadied_labels, maps), maps)
+    alpha = np.float32(maps == POLE)
+    assert run(steadied_mattes, alpha).sum() == pytest.approx(alpha.sum(), rel=0.05)
 
 
 @pytest.mark.parametrize("steadied", [steadied_labels, steadied_mattes])

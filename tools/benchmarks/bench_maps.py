@@ -37,7 +37,7 @@ CLIPS = {
     "labels": {"tuning": ("aachen0", "aachen2"), "held-out": ("aachen4",)},
     "truth": {"tuning": ("[:53]",), "held-out": ("[53:]",)},
     "depth": {"tuning": ("camel", "horsejump-high", "scooter-black"), "held-out": ("kite-walk",)},
-    "matte": {"tuning": ("car-shadow", "dog", "parkour", "kite-surf"), "held-out": ("bmx-trees", "cows")},
+    "matte": {"tuning": ("bmx-trees", "dog", "parkour", "kite-surf"), "held-out": ("car-shadow", "cows")},
 }
 THIN_IN_CITYSCAPES, THIN_IN_CAMVID = (17, 19, 20), (2, 6)
 """Poles, lights and signs."""

@@ -263,8 +263,10 @@ class MapScore(_Sums):
         state = getattr(self, self._state_name)
         if not self._is_iou:
             return state[0] / state[1]
-        counts = (Counter({class_: count for class_, count in enumerate(row) if count}) for row in state.tolist())
-        return state.new_tensor(MeanIou(*counts).value)
+        shared, in_reference, in_other = (
+            Counter({class_: count for class_, count in enumerate(row) if count}) for row in state.tolist()
+        )
+        return state.new_tensor(MeanIou(shared, in_reference, in_other).value)
 
     def _sums_of(self, tally: Tally) -> Tensor:
         if not isinstance(tally, MeanIou):

@@ -71,7 +71,7 @@ def _correction(values: np.ndarray, others: Sequence[Neighbor]) -> np.ndarray:
     if not others or not known.size or not (extent := float(np.ptp(np.percentile(known, (2, 98))))):
         return np.zeros_like(values)
     offsets = np.array([other.offset for other in others], np.float32)
-    differences = np.stack([other.sample(other.station.values) - values for other in others])
+    differences = np.stack([other.interpolated() - values for other in others])
     weights = np.stack([other.trust for other in others]) * np.exp(-2 * np.square(offsets / RADIUS))[:, None, None]
     is_unknown = np.isnan(differences)
     differences[is_unknown] = weights[is_unknown] = 0

@@ -71,7 +71,7 @@ def _shots(stations: Iterable[Station]) -> Iterator[tuple[list[_Step], list[floa
 
 def _fit(values: np.ndarray, following: Neighbor) -> _Step | None:
     """Fit the next map to one. Means and deviations are matched, since a regression would shrink the scale by the noise."""
-    here, there = values[::3, ::3], following.sample(following.station.values)[::3, ::3]
+    here, there = values[::3, ::3], following.interpolated()[::3, ::3]
     counts = (following.trust[::3, ::3] > 0.5) & np.isfinite(here + there)
     if counts.mean() < _MIN_MATCHED_SHARE:
         return None

@@ -15,12 +15,10 @@ from collections.abc import Iterable, Iterator, Sequence
 import cv2
 import numpy as np
 
-from vidgen.editing.map_steadying.trajectories import Neighbor, linked, neighbors, trust_at, windows
+from vidgen.editing.map_steadying.trajectories import CELLS_PER_HEIGHT, NEARBY_CELLS, Neighbor, linked, neighbors, trust_at, windows
 
 RADIUS = 4
 """Frames on each side. What lasts longer is no flicker."""
-_CELLS_PER_HEIGHT, _NEARBY_CELLS = 32, 5
-"""So "nearby" is within a twelfth of the height, which covers the parallax of poles beside a road."""
 _THIN_SHARE = 1 / 4
 """A thing is thin or small where its class covers less of what is nearby."""
 _MIN_EVIDENCE = 0.25
@@ -35,7 +33,7 @@ def steadied_labels(maps: Iterable[np.ndarray], footage: Iterable[np.ndarray], s
 
 
 def _voted(ids: np.ndarray, others: Sequence[Neighbor], strength: float) -> np.ndarray:
-    seen = [other.sample(other.station.values, cv2.INTER_NEAREST) for other in others]
+    seen = [other.nearest() for other in others]
     disputed = np.flatnonzero(np.logical_or.reduce([each != ids for each in seen]))
     if not disputed.size:
         return ids
@@ -74,9 +72,9 @@ class _Nearby:
 
     def __init__(self, ids: np.ndarray, rows: np.ndarray, columns: np.ndarray, rivals: np.ndarray) -> None:
         height, width = ids.shape
-        cell = max(2, round(height / _CELLS_PER_HEIGHT))
+        cell = max(2, round(height / CELLS_PER_HEIGHT))
         self._classes = np.union1d(np.unique(rivals), np.append(ids[:, 1:][ids[:, 1:] != ids[:, :-1]], ids[:, 0]))
-        self._grid = height // cell + _NEARBY_CELLS, width // cell + 1  # empty rows keep the classes apart
+        self._grid = height // cell + NEARBY_CELLS, width // cell + 1  # empty rows keep the classes apart
         self._cells = rows // cell * self._grid[1] + columns // cell
         y, x = np.ogrid[:height:2, :width:2]
         areas = self.counts(self._offsets(ids[::2, ::2]) + y // cell * self._grid[1] + x // cell).reshape(len(self._classes), -1)
@@ -90,7 +88,7 @@ class _Nearby:
     def counts(self, bins: np.ndarray) -> np.ndarray:
         """Return, by bin, how many of some pixels are near it and have its class."""
         counts = np.bincount(bins.ravel(), minlength=len(self._classes) * self._grid[0] * self._grid[1]).astype(np.float32)
-        box = (_NEARBY_CELLS, _NEARBY_CELLS)
+        box = (NEARBY_CELLS, NEARBY_CELLS)
         return cv2.boxFilter(counts.reshape(-1, self._grid[1]), -1, box, normalize=False, borderType=cv2.BORDER_CONSTANT).ravel()
 
     def _offsets(self, classes: np.ndarray) -> np.ndarray:

@@ -7,13 +7,15 @@ from collections.abc import Iterable, Iterator, Sequence
 import cv2
 import numpy as np
 
-from vidgen.editing.map_steadying.trajectories import Neighbor, linked, neighbors, trust_at, windows
+from vidgen.editing.map_steadying.trajectories import CELLS_PER_HEIGHT, NEARBY_CELLS, Neighbor, linked, neighbors, trust_at, windows
 
 RADIUS = 3
 _SLACK_SHARE = 1 / 250
 """Of the height, by which flow may miss an edge or a hair."""
 _EDGE_ALPHA = 0.25
 """A greater difference may come from such a miss. A smaller one is noise."""
+_MIN_BALANCE = 0.25
+"""Of the alpha that goes, which must come nearby, or the reverse, for the two to be one thing that has moved."""
 
 
 def steadied_mattes(maps: Iterable[np.ndarray], footage: Iterable[np.ndarray], strength: float = 1) -> Iterator[np.ndarray]:
@@ -24,12 +26,13 @@ def steadied_mattes(maps: Iterable[np.ndarray], footage: Iterable[np.ndarray], s
 
 
 def _median(alpha: np.ndarray, others: Sequence[Neighbor], strength: float) -> np.ndarray:
-    seen = [other.sample(other.station.values, cv2.INTER_NEAREST) for other in others]
+    seen = [other.nearest() for other in others]
     disputed = np.flatnonzero(np.logical_or.reduce([each != alpha for each in seen]))
     own, square = alpha.take(disputed), np.ones((2 * max(1, round(_SLACK_SHARE * len(alpha))) + 1,) * 2, np.uint8)
     votes = np.stack([each.take(disputed) for each in seen])
     for vote, each in zip(votes, seen, strict=True):
         is_near = (cv2.erode(each, square).take(disputed) <= own) & (own <= cv2.dilate(each, square).take(disputed))
+        is_near |= _has_moved(each - alpha).take(disputed)
         np.copyto(vote, own, where=is_near & (np.abs(vote - own) > _EDGE_ALPHA))
     weights = np.float32(strength) * trust_at(others, *np.divmod(disputed, alpha.shape[1]), alpha.shape)
 
@@ -39,6 +42,17 @@ def _median(alpha: np.ndarray, others: Sequence[Neighbor], strength: float) -> n
     result = alpha.copy()
     result.put(disputed, own.clip(np.minimum(sides[0], sides[-1]), np.maximum(sides[0], sides[-1])))
     return result
+
+
+def _has_moved(change: np.ndarray) -> np.ndarray:
+    """Tell where alpha both comes and goes nearby, as it does if the flow misses a limb or a spoke."""
+    cells = max(1, change.shape[1] * CELLS_PER_HEIGHT // len(change)), CELLS_PER_HEIGHT
+    come, gone = (
+        cv2.blur(cv2.resize(each.clip(0), cells, interpolation=cv2.INTER_AREA), (NEARBY_CELLS, NEARBY_CELLS))
+        for each in (change, -change)
+    )
+    is_balanced = np.minimum(come, gone) > _MIN_BALANCE * np.maximum(come, gone)
+    return cv2.resize(is_balanced.view(np.uint8), change.shape[::-1], interpolation=cv2.INTER_NEAREST) > 0
 
 
 def _weighted_median(votes: np.ndarray, weights: np.ndarray, own: np.ndarray) -> np.ndarray:

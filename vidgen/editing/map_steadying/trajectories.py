@@ -10,7 +10,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
-from typing import TypeVar
+from typing import Any, TypeVar
 
 import cv2
 import numpy as np
@@ -22,6 +22,8 @@ Item = TypeVar("Item")
 
 FLOW_HEIGHT = 540
 """Larger footage is reduced to this height for its flow."""
+CELLS_PER_HEIGHT, NEARBY_CELLS = 32, 5
+"""Where the flow misses a thing, it is looked for within a twelfth of the height, which covers the parallax of a roadside pole."""
 _COLOR_LEVELS = 16
 """The difference in color at which a match has 60 % of its weight. Noise and compression stay well below it."""
 
@@ -57,17 +59,24 @@ class Neighbor:
     flow: np.ndarray
     trust: np.ndarray
 
-    def sample(self, image: np.ndarray, interpolation: int = cv2.INTER_LINEAR) -> np.ndarray:
-        """Pull an image of this frame, of any size, onto the center."""
-        flow = self.flow if image.shape[:2] == self.trust.shape else resized_flow(self.flow, image.shape[:2])
-        return _pulled(image, flow, interpolation)
+    def interpolated(self) -> np.ndarray:
+        """Pull its map, which has the size of the flow, onto the center."""
+        return _pulled(self.station.values, self.flow)
+
+    def nearest(self) -> np.ndarray:
+        """Pull its map, of any size, onto the center by whole pixels."""
+        height, width = self.station.values.shape
+        scale: Any = (width / self.trust.shape[1], height / self.trust.shape[0], 0, 0)
+        steps = cv2.multiply(self.flow, scale, dtype=cv2.CV_16S)
+        return _pulled(self.station.values, cv2.resize(steps, (width, height), interpolation=cv2.INTER_NEAREST), cv2.INTER_NEAREST)
 
 
+_NO_MAP: Any = None
 _LIKENESS = np.exp(-0.5 * np.square(np.arange(256, dtype=np.float32) / _COLOR_LEVELS))
 
 
 def _pulled(image: np.ndarray, flow: np.ndarray, interpolation: int = cv2.INTER_LINEAR) -> np.ndarray:
-    return cv2.remap(image, flow, None, interpolation | cv2.WARP_RELATIVE_MAP, borderMode=cv2.BORDER_REPLICATE)
+    return cv2.remap(image, flow, _NO_MAP, interpolation | cv2.WARP_RELATIVE_MAP, borderMode=cv2.BORDER_REPLICATE)
 
 
 def linked(

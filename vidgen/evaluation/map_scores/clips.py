@@ -107,10 +107,10 @@ class MapClip:
         self.num_frames = self.maps.source.count()
         if self.num_frames < 2:
             raise InputError(f"{self.maps.source.name}: holds one map; its scores need at least two")
-        others = {"footage": self.footage, "truth": self.truth and self.truth.source, "masks": self._valid and self._valid.source}
-        for role, other in others.items():
-            if other is not None:
-                check_companion(self.maps.source, other, role)
+        self.companions = {} if self.footage is None else {"footage": self.footage}
+        self.companions |= {role: maps.source for role, maps in (("truth", self.truth), ("masks", self._valid)) if maps is not None}
+        for role, other in self.companions.items():
+            check_companion(self.maps.source, other, role)
         self._check_same_encoding()
         self._flow_files, self._backward_flow_files = map(self._list_flow, (options.flow_files, options.backward_flow_files))
         timed = (source for source in (self.maps.source, self.footage) if source is not None and source.has_clock)

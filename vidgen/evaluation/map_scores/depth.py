@@ -46,8 +46,9 @@ def tcc(pair: Pair) -> float:
     assert first.truth is not None
     assert second.truth is not None
     counts = (first.truth > 0) & (second.truth > 0) & first.counted(first.truth.shape)
-    changes = (np.abs(change) * counts for change in (second.like_truth - first.like_truth, second.truth - first.truth))
-    return float(ssim(*(torch.from_numpy(change).double()[None, None] for change in changes)).clamp(min=0))
+    changes = np.abs([second.like_truth - first.like_truth, second.truth - first.truth]) * counts
+    own, true = torch.from_numpy(changes).double()[:, None, None]
+    return float(ssim(own, true).clamp(min=0))
 
 
 def opw_of_nvds(pair: Pair) -> float:

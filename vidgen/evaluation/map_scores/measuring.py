@@ -87,11 +87,10 @@ def _measure(clip: MapClip, engine: Engine | None) -> MeasuredClip:
 
 def _stretching(clip: MapClip) -> list[str]:
     size = clip.maps.source.size
-    others = {"footage": clip.footage, "truth": clip.truth and clip.truth.source}
     return [
         f"the maps are {describe_size(size)} and the {role} {describe_size(other.size)}; they count as stretched, not as cropped"
-        for role, other in others.items()
-        if other is not None and abs(size[0] * other.size[1] / (size[1] * other.size[0]) - 1) > _MAX_ASPECT_DIFFERENCE
+        for role, other in clip.companions.items()
+        if abs(size[0] * other.size[1] / (size[1] * other.size[0]) - 1) > _MAX_ASPECT_DIFFERENCE
     ]
 
 
@@ -157,7 +156,7 @@ def _open_clips(where: Any, options: MapOptions) -> dict[str, MapClip]:
             role: _only_clip(place) for role in ("source", "target", "valid_masks") if (place := getattr(options, role)) is not None
         }
         return {"": MapClip(found[0] if found else where, replace(options, **own))}
-    companions = {}
+    companions: dict[str, Mapping[str, Any]] = {}
     for role in ("source", "target", "valid_masks", "flow_files", "backward_flow_files", "cameras"):
         if (place := getattr(options, role)) is not None:
             holds_clips = role in ("source", "target", "valid_masks")

@@ -168,9 +168,7 @@ KINDS = {
     "color_drift": FaultKind(
         "color drift", "Color drifts over time by {amount:.0f} levels of 255", _LEVELS, _growing(16), apart=_DRIFT
     ),
-    DRIFT: FaultKind(
-        "drift", "The picture decays from {start} on: {how}", "points of drift", _always(1), apart="it decays over time"
-    ),
+    DRIFT: FaultKind("drift", "The picture decays from {start} on: {how}", "points of drift", _always(1), apart=_DRIFT),
     "morphing": FaultKind(
         "morphing",
         "Something {where} melts or turns into something else",

@@ -11,6 +11,7 @@ import pytest
 from tests.media_clips import smooth_frames, write_clip
 from vidgen.app import cli
 from vidgen.evaluation import compare_models, rank_videos
+from vidgen.evaluation.inputs import open_set
 from vidgen.evaluation.pairing import pair_names
 from vidgen.evaluation.report import read_reports
 
@@ -93,3 +94,4 @@ def test_a_copy_with_sound_counts_once_but_another_clip_of_such_a_name_counts() 
     options = {"metrics": "frame_diff", "consistency": False}
     assert set(rank_videos(["one"], **options).reports) == {"a", "b", "b-audio", "c-audio"}
     assert list(compare_models("one", "other", **options).clips) == ["a"]
+    assert len(open_set("other", allow_truncated=False, as_stills=False)[0]) == 1

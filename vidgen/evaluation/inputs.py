@@ -18,6 +18,7 @@ import torch
 from torch import Tensor
 
 from vidgen.errors import InputError
+from vidgen.evaluation.copies import without_copies
 from vidgen.evaluation.metrics import quality, temporal
 from vidgen.evaluation.metrics.letterbox import NUM_PROBE_FRAMES, Letterbox, find_letterbox
 from vidgen.evaluation.protocols import Protocol
@@ -248,7 +249,7 @@ def open_set(where: str | Path, *, allow_truncated: bool, as_stills: bool) -> tu
     Raises:
         InputError: there is nothing readable.
     """
-    places = list_sources(where)
+    places = without_copies(list_sources(where))
     clips = [open_source(place, allow_truncated=allow_truncated) for place in places]
     first = clips[0]
     if as_stills and places == [Path(where)] and isinstance(first, ImageSource) and Path(where).is_dir():

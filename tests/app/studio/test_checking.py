@@ -1,4 +1,4 @@
-"""The Check mode shows the crops of an object that melts."""
+"""The Check mode shows the crops of an object that melts, and the frames of a shot that decays."""
 
 from __future__ import annotations
 
@@ -12,6 +12,8 @@ from PIL import Image
 from tests.app.studio.test_edits import Client, finish
 from tests.app.studio.test_jobs import dropped
 from tests.app.studio.test_server import serving
+from tests.evaluation.metrics.test_drift import swaying
+from tests.evaluation.metrics.test_letterbox import saved
 from tests.evaluation.metrics.test_melting import face_becomes_cup
 from tests.media_clips import write_clip
 
@@ -30,3 +32,17 @@ def test_a_melting_object_comes_with_consecutive_crops(real_weights: None, tmp_p
     images = np.stack([Image.open(io.BytesIO(answer.content)) for answer in answers]).astype(int)
     assert [crop["frame"] for crop in crops] == [2, 3, 4, 5, 6, 7]
     assert np.abs(np.diff(images, axis=0)).mean(axis=(1, 2, 3)).argmax() == 2
+
+
+@pytest.mark.long
+def test_a_drift_comes_with_whole_frames_and_its_curve(real_weights: None, tmp_path: Path) -> None:
+    frames = swaying(7, 3, decay_from=1)
+    with serving(tmp_path / "projects") as address:
+        client = Client(address)
+        name = dropped(client, {"a.mp4": saved(tmp_path / "a.mp4", frames, 3)})["id"]
+        finish(client, name, "checks", {"videos": ["clip"]})
+        (video,) = client.get(f"/{name}/checks").json["videos"]
+        (crops,) = (finding["crops"] for finding in video["findings"] if finding["kind"] == "drift")
+        first = client.get(f"/{name}/checks/clip/frame?frame={crops[0]['frame']}")
+    assert video["drift_plot"].startswith("data:image/png")
+    assert np.abs(np.array(Image.open(io.BytesIO(first.content)), int) - frames[0]).mean() < 5

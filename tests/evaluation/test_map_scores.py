@@ -260,3 +260,18 @@ def test_cdc_and_mabd_equal_their_authors(vectors, run):
     scores = values(run(clip, "--target", truth, "--metrics", "cdc,mabd"))
     assert (scores["cdc"], scores["mabd"]) == pytest.approx((known["cdc"], known["mabd_temporal"]), rel=1e-4)
     assert run("clips", "--metrics", "cdc", "--no-consistency")["means"]["cdc"] == pytest.approx(known["cdc_pooled"], rel=1e-4)
+
+
+def test_an_array_of_millimeters_is_not_taken_for_labels(capsys):
+    np.save("depth.npy", (1000 * DEPTH).astype(np.uint16))
+    assert cli.main(["evaluate", "depth.npy", "--target", "depth.npy"]) != 0
+    assert "add --kind depth" in capsys.readouterr().err
+
+
+def test_each_stack_of_a_batch_finds_its_truth(run):
+    for folder in ("maps", "truth"):
+        Path(folder).mkdir()
+        for name, scale in (("a", 1), ("b", 0.5)):
+            np.save(f"{folder}/{name}.npy", scale * ALPHA)
+    run("maps", "--kind", "matte", "--target", "truth", "-o", "scores")
+    assert read_reports(Path("scores/b.json"))[None]["mad"] == 0

@@ -17,7 +17,7 @@ from PIL import Image
 from vidgen.errors import InputError
 from vidgen.media import depth, film, images, label_arrays, paths, sinks
 from vidgen.media.frames import Frame, write_like, write_native
-from vidgen.media.maps import NOUNS, DepthMaps, Maps
+from vidgen.media.maps import NOUNS, DepthMaps, Maps, is_exact_video
 from vidgen.media.places import result_beside, table_path
 from vidgen.media.planning import FOLDER, Request, plan_result
 from vidgen.media.sources import NumpySource
@@ -33,7 +33,7 @@ def own_suffix(maps: Maps) -> str:
     if _has_file_per_frame(maps):
         return FOLDER
     suffix = maps.source.paths[0].suffix.lower()
-    is_kept = suffix in (".npy", ".npz") or (not _is_exact_video(maps) and suffix in (".mp4", ".mov", ".webm"))
+    is_kept = suffix in (".npy", ".npz") or (not is_exact_video(maps.source) and suffix in (".mp4", ".mov", ".webm"))
     return suffix if is_kept else ".mkv"
 
 
@@ -96,15 +96,11 @@ def _has_file_per_frame(maps: Maps) -> bool:
     return not source.has_clock and len(source.paths) == source.count()
 
 
-def _is_exact_video(maps: Maps) -> bool:
-    return maps.source.has_clock and getattr(maps.source, "kind", None) == "labels"
-
-
 def _write_video(
     maps: Maps, first: Frame, frames: Iterator[Frame], out: str | Path, request: Request, claim: durable.Claim
 ) -> None:
     source, pixels, suffix = maps.source, first.pixels, sinks.suffix_of(out)
-    if source.has_clock and not _is_exact_video(maps):
+    if source.has_clock and not is_exact_video(maps.source):
         plan_result(source, out, request)
         write_native(source, frames, out, request, claim=claim)
         return

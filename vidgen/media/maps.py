@@ -25,9 +25,9 @@ import numpy as np
 from vidgen.errors import InputError
 from vidgen.media import depth, film, images, label_arrays, labels, paths
 from vidgen.media.arrays import RECOGNIZED
-from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, MappedSource, list_sources, open_source
+from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, MappedSource, VideoSource, list_sources, open_source
 from vidgen.media.imaging.areas import flat_share
-from vidgen.media.imaging.label_maps import MIN_FLAT_SHARE, is_label_map
+from vidgen.media.imaging.label_maps import is_label_map
 from vidgen.media.label_images import are_ids_blended, channels, colors_of, ids_in_channels, in_words, narrow_codes_of
 from vidgen.media.label_recognition import recognize, sample_frames, table_beside
 from vidgen.media.labels import IGNORED, LabelTable
@@ -40,6 +40,8 @@ NOUNS: dict[MapKind, str] = {"labels": "label maps", "depth": "depth maps", "mat
 _VOID = 255
 _NUM_SAMPLED_CLIPS = 8
 _MAX_CLASSES_IN_VIEW = 64
+_MIN_FLAT_SHARE = 0.7
+"""Of the pixels of a label map, which equal their neighbors in a row, and in a column."""
 _MIN_RECURRING_SHARE = 0.5
 """Of the pixels of a label map, whose values other frames have too. A flat picture that flickers has new ones in each frame."""
 _MAX_MEAN_TINT = 0.02
@@ -348,9 +350,14 @@ def _read_matte(source: Path | np.ndarray) -> np.ndarray:
 _READERS: dict[MapKind, depth.MapReader] = {"depth": depth.read_channels, "matte": _read_matte}
 
 
+def is_exact_video(source: FrameSource) -> bool:
+    """Tell whether a source is a lossless video, which is read without any conversion of color."""
+    return isinstance(source, VideoSource) and source.kind == "labels"
+
+
 def _at_full_depth(source: FrameSource, video: FrameSource) -> FrameSource:
     """Choose the reading of a video that loses neither bits nor alpha. Exact gray has both."""
-    is_exact_gray = next(iter(source)).pixels.ndim == 2
+    is_exact_gray = is_exact_video(source) and next(iter(source)).pixels.ndim == 2
     return video.native() if not is_exact_gray and (video.color.has_alpha or video.color.bits > 8) else source
 
 
@@ -386,14 +393,15 @@ def are_label_maps(where: str | Path) -> bool:
 
 def _is_label_clip(where: Path) -> bool:
     source = open_source(where, kind="labels")
-    first = next(iter(source))
+    codes = _codes(next(iter(source)))
+    is_flat = min(source.size) > 1 and min(map(flat_share, (codes, codes.T))) >= _MIN_FLAT_SHARE
     if label_arrays.is_array(source.paths[0]):
-        return True
+        return is_flat
     if not source.has_clock and open_source(where).paths != source.paths:  # footage, with its masks in the same folder
         return False
     if table_beside(source):
         return True
-    if min(source.size) < 2 or flat_share(_codes(first)) < MIN_FLAT_SHARE:  # spares footage the search for more frames
+    if not is_flat:  # spares footage the search for more frames
         return False
     sample = sample_frames(source)
     return all(map(_looks_like_labels, sample)) and _values_recur([_codes(frame) for frame in sample])

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Literal, Self
 
 import pydantic
 
-from vidgen.errors import printable
+from vidgen.errors import ConfigError, printable
 from vidgen.system.tasks import ClipTask, Option, Source, Task
 
 if TYPE_CHECKING:
@@ -34,7 +34,13 @@ class KindTask(ClipTask):
         """Recognize label maps."""
         from vidgen.media.maps import are_label_maps
 
-        if self.kind is not None or not self.clips or not are_label_maps(self.clip):
+        if self.kind is not None or not self.clips:
+            return self
+        if not are_label_maps(self.clip):
+            if Path(self.clip).suffix.lower() in (".npy", ".npz") and Path(self.clip).is_file():
+                raise ConfigError(
+                    f"{printable(self.clip)}: cannot tell what this array holds", hint="add `kind` depth, matte or labels"
+                )
             return self
         log.info("%s: read as label maps; if they are pictures, add `kind` pictures", printable(self.clip))
         return self.changed(kind="labels")

@@ -11,6 +11,7 @@ from vidgen.errors import InputError
 from vidgen.media import decoding, images, paths
 from vidgen.media.depth import is_float_file
 from vidgen.media.frames import list_sources
+from vidgen.media.maps import list_maps
 from vidgen.media.places import labels_beside
 
 
@@ -34,7 +35,7 @@ class Companion:
         self._folder = Path(paths.expanded(self._text))
         self._is_single = not several and not self._folder.is_dir()
         self._candidates: list[Path] = []
-        if option == "depth" and (floats := _float_clips(self._folder)):
+        if option in ("depth", "target", "valid_masks") and (floats := _float_clips(self._folder)):
             self._candidates = floats
             self._is_single = not several and floats == [self._folder]
         elif not self._is_single:
@@ -108,13 +109,13 @@ class OneSourceError(InputError):
 
 
 def _float_clips(folder: Path) -> list[Path]:
-    """List a folder, or else those in it, if they hold depth maps that `list_sources` does not take for frames."""
+    """List a folder, its stacks, or the folders in it, if they hold maps that `list_sources` does not take for frames."""
 
     def has_floats(path: Path) -> bool:
         return path.is_dir() and any(map(is_float_file, paths.list_folder(path)))
 
     if has_floats(folder):
-        return [folder]
+        return list_maps(folder)
     return list(filter(has_floats, paths.list_folder(folder))) if folder.is_dir() else []
 
 

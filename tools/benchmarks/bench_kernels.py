@@ -39,11 +39,10 @@ WORKLOADS = {
     "street": Workload(_TRANSLATE + "street segmentation.mkv", 30),
     "paired": Workload(_TRANSLATE + "{paired} other.mp4", 24),
     "train": Workload("train noisy.mp4 --target clean.mp4 --steps {count} --set train.precision={precision} -o {out}", 60),
-    "evaluate": Workload("evaluate flicker.mp4 --end {count}f", 48),
+    "evaluate": Workload("evaluate flicker.mp4", 1),
     "street-gan": Workload(_TRANSLATE + "street-gan segmentation.mkv", 30),
     "street-world": Workload(_TRANSLATE + "street-world segmentation.mkv", 60),
 }
-_SHORTEST = {"evaluate": 4}
 
 
 class Version(NamedTuple):
@@ -67,7 +66,7 @@ class Version(NamedTuple):
 
 def compare(name: str, versions: list[Version], demo: Path, scratch: Path, precision: str, repeats: int) -> None:
     """Print a line for each version of a workload."""
-    workload, shortest = WORKLOADS[name], _SHORTEST.get(name, 1)
+    workload = WORKLOADS[name]
 
     def run(version: Version, count: int) -> tuple[float, float]:
         shutil.rmtree(out := scratch / version.name, ignore_errors=True)
@@ -78,13 +77,15 @@ def compare(name: str, versions: list[Version], demo: Path, scratch: Path, preci
         with ThreadPoolExecutor(len(versions)) as pool:
             return list(pool.map(run, versions, [count] * len(versions)))
 
-    run_all(shortest)
-    seconds = np.min([[run_all(shortest), run_all(workload.count)] for _ in range(repeats)], axis=0)
+    run_all(1)
+    seconds = np.min([[run_all(1), run_all(workload.count)] for _ in range(repeats)], axis=0)
     (start, clock), (whole, _) = seconds.transpose(0, 2, 1)
-    each_ms = 1000 * (whole - start) / (workload.count - shortest)
+    columns = {"CPU s": whole}
+    if workload.count > 1:
+        columns |= {"CPU ms each": 1000 * (whole - start) / (workload.count - 1), "first: CPU s": start, "clock s": clock}
     for index, version in enumerate(versions):
         line = f"{name:13}{version.name:7}"
-        for title, values in (("CPU s", whole), ("CPU ms each", each_ms), ("first: CPU s", start), ("clock s", clock)):
+        for title, values in columns.items():
             line += f"  {title} {values[index]:6.1f} ({values[index] / values[0]:.2f})"
         if index and workload.command.startswith("translate"):
             levels = _differences(scratch / versions[0].name, scratch / version.name)

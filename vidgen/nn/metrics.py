@@ -272,7 +272,7 @@ class MapScore(_Sums):
         if not isinstance(tally, MeanIou):
             return torch.tensor([tally.total, tally.count], dtype=torch.float64)
         if (highest := max([*tally.in_reference, *tally.in_other], default=0)) >= self._num_classes:
-            raise InputError(f"the maps have the id {highest}, but `num_classes` is {self._num_classes}")
+            raise InputError(f"the maps have the id {highest}, but the metric has {self._num_classes} classes")
         counters = tally.shared, tally.in_reference, tally.in_other
         return torch.tensor([[counter[class_] for class_ in range(self._num_classes)] for counter in counters], dtype=torch.float64)
 

@@ -354,7 +354,7 @@ def test_a_paint_that_meets_no_vehicle_or_no_frame_is_refused(model, tmp_path):
 def test_a_look_ahead_beyond_the_limit_is_refused_with_the_longest_one(model):
     with pytest.raises(ConfigError, match="at most 30 frames ahead") as caught:
         drawn(model, empty_street(), look_ahead=4)
-    assert caught.value.hint == "use `look_ahead` 1.5 or less"
+    assert caught.value.hint == "set it to 1.5 or less"
     assert len(drawn(model, empty_street(), look_ahead=1.5)) == 1
 
 

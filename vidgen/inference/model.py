@@ -255,7 +255,7 @@ class Model:
         refuse_options(self.path, **specific)
         if first_frames is not None and not self._continues_frames:
             problem = "does not draw its frames from those before them, so it cannot continue a given one"
-            raise ConfigError(f"`first_frame`: {self.path.stem} {problem}", hint="leave out `first_frame`")
+            raise ConfigError(f"`first_frame`: {self.path.stem} {problem}", hint="leave it out")
         first, *others = self.inputs or (FileInput("pictures", "picture", None),)
         rate = frame_rate or FOLDER_FRAME_RATE
         arrays = ArrayFormat(layout, value_range)

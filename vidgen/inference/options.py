@@ -99,5 +99,5 @@ def too_far_ahead(seconds: float, max_frames: int, frame_rate: Fraction) -> Conf
     most = math.floor(100 * max_frames / frame_rate) / 100
     return ConfigError(
         f"`look_ahead` {seconds:g}: this model reads at most {max_frames} frames ahead, at {float(frame_rate):g} frames a second",
-        hint=f"use `look_ahead` {most:g} or less",
+        hint=f"set it to {most:g} or less",
     )

@@ -333,7 +333,7 @@ BYTES = 0.02
 def test_the_compiled_background_is_the_plain_one():
     torch.manual_seed(0)
     size = (96, 200)
-    textures = Textures([64] * len(catalog.SWATCHES), 64, num_halvings=4).requires_grad_(False)
+    textures = Textures([64] * len(catalog.TEXTURE_SAMPLES), 64, num_halvings=4).requires_grad_(False)
     textures.colors.uniform_(-0.5, 0.5)
     textures.tones.uniform_(-0.02, 0.02)
     road = ground.observe(torch.tensor([[-1.6, 0.1, 0.002]]), torch.tensor([[9.0, 9, 0, -9, 9]]), torch.tensor([55.0, 7]))

@@ -1,4 +1,4 @@
-"""The objects of a glimpse, as triangles: vehicles, people, signs and traffic lights."""
+"""The objects of a clip, as triangles: vehicles, people, signs and traffic lights."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Turns glimpses and portraits into training examples, with the errors of a segmenter. `street_hd.losses` names the tensors."""
+"""Turns clips and object crops into training examples, with the errors of a segmenter. `street_hd.losses` names the tensors."""
 
 from __future__ import annotations
 
@@ -8,9 +8,9 @@ from numpy.random import Generator
 
 from vidgen.data.drives.solids import TABLE
 from vidgen.data.rendered.pairs import Hood
-from vidgen.data.rendered.truth.glimpses import Glimpse
+from vidgen.data.rendered.truth.clips import TruthClip
 from vidgen.data.rendered.truth.mistakes import Mistakes
-from vidgen.data.rendered.truth.portraits import PLACE_STEPS, Portrait
+from vidgen.data.rendered.truth.object_crops import PLACE_STEPS, ObjectCrop
 from vidgen.media.label_names import lineage
 from vidgen.models.vid2vid.generators.street_hd import catalog
 from vidgen.models.vid2vid.generators.street_hd.catalog import CELL_PX, Family, Surface
@@ -19,7 +19,7 @@ from vidgen.training.data.label_errors import trembling
 Example = dict[str, np.ndarray]
 
 HEIGHTS = (160, 192, 256, 256, 256, 256, 288, 320)
-"""The rows of a batch of glimpses, from the wide frames of KITTI to nearly 4:3."""
+"""The rows of a batch of clips, from the wide frames of KITTI to nearly 4:3."""
 _CLASSES = np.array([catalog.class_of(tuple(lineage(name))) for name in TABLE.names], np.uint8)
 _ROAD, _PAINT, _HOOD = map(TABLE.names.index, ("road", "lane marking", "ego vehicle"))
 _RIGHT_HAND_SHARE = 0.85
@@ -36,17 +36,17 @@ _AREA_POWER = 0.4
 _VEHICLE_WEIGHT = 2.0
 
 
-def of_glimpse(glimpse: Glimpse, random: Generator, height: int, num_frames: int = 1) -> Example:
-    """Take some frames and some rows of a glimpse, perhaps mirror them, and disturb their label maps.
+def of_clip(clip: TruthClip, random: Generator, height: int, num_frames: int = 1) -> Example:
+    """Take some frames and some rows of a clip, perhaps mirror them, and disturb their label maps.
 
     Classes become those of the catalog. All results have a time axis.
     """
-    if _keeps_right(glimpse) != (random.random() < _RIGHT_HAND_SHARE):
-        glimpse = _mirrored(glimpse)
-    start = int(random.integers(1 + max(0, len(glimpse.camera) - num_frames)))
-    top = CELL_PX * int(random.integers(1 + (glimpse.labels.shape[1] - height) // CELL_PX))
-    glimpse = _cropped(glimpse.part(start, num_frames), top, height)
-    labels, instances, hidden, scenery, disparities, camera, lanes, objects = glimpse
+    if _keeps_right(clip) != (random.random() < _RIGHT_HAND_SHARE):
+        clip = _mirrored(clip)
+    start = int(random.integers(1 + max(0, len(clip.camera) - num_frames)))
+    top = CELL_PX * int(random.integers(1 + (clip.labels.shape[1] - height) // CELL_PX))
+    clip = _cropped(clip.part(start, num_frames), top, height)
+    labels, instances, hidden, scenery, disparities, camera, lanes, objects = clip
 
     if random.random() < _UNMARKED_SHARE:
         labels[labels == _PAINT] = scenery[scenery == _PAINT] = _ROAD
@@ -56,7 +56,7 @@ def of_glimpse(glimpse: Glimpse, random: Generator, height: int, num_frames: int
         hood = Hood(_HOOD, labels.shape[1:], random).mask
         labels[:, hood], scenery[:, hood], instances[:, hood] = _HOOD, _HOOD, 0
     if random.random() < _MISTAKEN_SHARE:
-        labels = Mistakes(glimpse, random).labels()
+        labels = Mistakes(clip, random).labels()
     if random.random() < _FIRST_FRAME_SHARE:
         labels[0], camera[0, 2:5] = labels[1], 0
 
@@ -74,9 +74,9 @@ def of_glimpse(glimpse: Glimpse, random: Generator, height: int, num_frames: int
     }
 
 
-def _keeps_right(glimpse: Glimpse) -> bool:
+def _keeps_right(clip: TruthClip) -> bool:
     """Tell whether vehicles on the right mostly point away from the camera."""
-    kinds, views, angles = glimpse.objects[glimpse.is_shown][:, :3].T
+    kinds, views, angles = clip.objects[clip.is_shown][:, :3].T
     return bool(np.sum(_is_vehicle(kinds) * np.cos(views + angles) * np.tanh(10 * angles)) >= 0)
 
 
@@ -84,21 +84,21 @@ def _is_vehicle(kinds: np.ndarray) -> np.ndarray:
     return np.array([kind.family == Family.VEHICLE for kind in catalog.KINDS])[kinds.astype(int)]
 
 
-def _mirrored(glimpse: Glimpse) -> Glimpse:
-    left_m, slope, curvature, *exists = glimpse.lanes.T
-    labels, instances, hidden, scenery, disparities = (maps[..., ::-1] for maps in glimpse[:5])
+def _mirrored(clip: TruthClip) -> TruthClip:
+    left_m, slope, curvature, *exists = clip.lanes.T
+    labels, instances, hidden, scenery, disparities = (maps[..., ::-1] for maps in clip[:5])
     lanes = np.column_stack([-left_m - catalog.LANE_M, -slope, -curvature, *exists[::-1]])
-    camera = glimpse.camera * np.array([-1, 1, 1, -1, 1, 1], np.float32)
-    objects = np.where(glimpse.is_shown[..., None], glimpse.objects * np.array([1, -1, -1, 1, 1, 1, 1], np.float32), 1)
-    return Glimpse(labels, instances, hidden, scenery, disparities, camera, lanes, objects)
+    camera = clip.camera * np.array([-1, 1, 1, -1, 1, 1], np.float32)
+    objects = np.where(clip.is_shown[..., None], clip.objects * np.array([1, -1, -1, 1, 1, 1, 1], np.float32), 1)
+    return TruthClip(labels, instances, hidden, scenery, disparities, camera, lanes, objects)
 
 
-def _cropped(glimpse: Glimpse, top: int, height: int) -> Glimpse:
+def _cropped(clip: TruthClip, top: int, height: int) -> TruthClip:
     rows, cells = slice(top, top + height), slice(top // CELL_PX, (top + height) // CELL_PX)
-    camera = glimpse.camera.copy()
-    camera[:, 1] -= (top + (height - glimpse.labels.shape[1]) / 2) / catalog.WORKING_WIDTH
-    labels, instances, hidden, scenery = (np.ascontiguousarray(maps[:, rows]) for maps in glimpse[:4])
-    return Glimpse(labels, instances, hidden, scenery, glimpse.disparities[:, :, cells], camera, glimpse.lanes, glimpse.objects)
+    camera = clip.camera.copy()
+    camera[:, 1] -= (top + (height - clip.labels.shape[1]) / 2) / catalog.WORKING_WIDTH
+    labels, instances, hidden, scenery = (np.ascontiguousarray(maps[:, rows]) for maps in clip[:4])
+    return TruthClip(labels, instances, hidden, scenery, clip.disparities[:, :, cells], camera, clip.lanes, clip.objects)
 
 
 def _votes(instances: np.ndarray, hidden: np.ndarray, objects: np.ndarray) -> Example:
@@ -130,22 +130,22 @@ def _votes(instances: np.ndarray, hidden: np.ndarray, objects: np.ndarray) -> Ex
     }
 
 
-def of_portrait(portrait: Portrait, random: Generator) -> Example:
+def of_object_crop(object_crop: ObjectCrop, random: Generator) -> Example:
     """Add the signed distance to the object's edge, and the outline that a label map would show of it."""
-    cover = portrait.cover.transpose(2, 0, 1) / np.float32(255)
+    cover = object_crop.cover.transpose(2, 0, 1) / np.float32(255)
     is_inside = cover[0] > 0.5
     inward_px, outward_px = (cv2.distanceTransform(mask.view(np.uint8), cv2.DIST_L2, 3) for mask in (is_inside, ~is_inside))
     cell_px = len(is_inside) / catalog.CROP_SIZE[0]
     return {
-        "colors": portrait.colors.transpose(2, 0, 1) / np.float32(127.5) - 1,
+        "colors": object_crop.colors.transpose(2, 0, 1) / np.float32(127.5) - 1,
         "cover": cover,
         "distances": np.where(is_inside, inward_px - 0.5, 0.5 - outward_px)[None] / np.float32(cell_px),
-        "places": portrait.places.transpose(2, 0, 1) / np.float32(PLACE_STEPS),
+        "places": object_crop.places.transpose(2, 0, 1) / np.float32(PLACE_STEPS),
         "outline": _rough_outline(cover[0], random)[None],
-        "object_style": portrait.style,
-        "pose": portrait.pose,
-        "paint": portrait.paint,
-        "gait": portrait.gait,
+        "object_style": object_crop.style,
+        "pose": object_crop.pose,
+        "paint": object_crop.paint,
+        "gait": object_crop.gait,
     }
 
 

@@ -1,4 +1,4 @@
-"""The mistakes that a segmenter makes along a glimpse.
+"""The mistakes that a segmenter makes along a clip.
 
 Real mistakes are not noise that averages out. They cling to an object or to a place, last for several frames, and have ragged edges
 that change in every frame. A network that is to see through them must have met them in training:
@@ -22,7 +22,7 @@ import numpy as np
 from numpy.random import Generator
 
 from vidgen.data.drives.solids import TABLE
-from vidgen.data.rendered.truth.glimpses import Glimpse
+from vidgen.data.rendered.truth.clips import TruthClip
 from vidgen.models.vid2vid.generators.street_hd.catalog import CELL_PX, KINDS, Family
 from vidgen.training.data.label_errors import trembling
 
@@ -49,7 +49,7 @@ _MERGED = [_ids("traffic light", "traffic sign"), _ids("truck", "car"), _ids("bu
 """A table may have only the second class of each pair."""
 
 _OBJECT_SHARE = 0.5
-"""Of the objects that get a mistake, in the glimpses of the worst segmenter."""
+"""Of the objects that get a mistake, in the clips of the worst segmenter."""
 _NUM_BLOBS = 9
 _NUM_GAPS = 30
 """In a frame that shows nothing but trees."""
@@ -72,19 +72,19 @@ class _Spell(NamedTuple):
 
 
 class Mistakes:
-    """Those of one segmenter in one glimpse."""
+    """Those of one segmenter in one clip."""
 
-    def __init__(self, glimpse: Glimpse, random: Generator) -> None:
-        self._glimpse, self._random = glimpse, random
-        self._size = glimpse.labels.shape[1:]
+    def __init__(self, clip: TruthClip, random: Generator) -> None:
+        self._clip, self._random = clip, random
+        self._size = clip.labels.shape[1:]
         self._severity = random.uniform(0.1, 1)
         self._tremble_px = random.uniform(0, _MAX_TREMBLE_PX)
         self._is_rounded = random.random() < _ROUNDED_SHARE
         self._has_coarse_table = random.random() < _COARSE_TABLE_SHARE
 
     def labels(self) -> np.ndarray:
-        """Return the label maps of the glimpse as this segmenter would give them."""
-        labels, noise = self._glimpse.labels.copy(), self._noise()
+        """Return the label maps of the clip as this segmenter would give them."""
+        labels, noise = self._clip.labels.copy(), self._noise()
         self._see_through_fences(labels, noise)
         self._mistake_objects(labels, noise)
         self._fray_poles(labels, noise)
@@ -106,7 +106,7 @@ class Mistakes:
             return self._random.standard_normal([2 + side // cell_px for side in self._size], np.float32)
 
         fields, coarse = [], drawn(_COARSE_PX)
-        for _ in self._glimpse.labels:
+        for _ in self._clip.labels:
             coarse = np.float32(_COARSE_MEMORY) * coarse + np.float32(1 - _COARSE_MEMORY**2) ** 0.5 * drawn(_COARSE_PX)
             fine = drawn(_FINE_PX)
             both = cv2.resize(coarse, fine.shape[::-1], interpolation=cv2.INTER_CUBIC) + np.float32(_FINE_SHARE) * fine
@@ -114,32 +114,32 @@ class Mistakes:
         return np.stack(fields)
 
     def _spell(self, choices: list[int]) -> _Spell:
-        count, length = len(self._glimpse.labels), int(self._random.geometric(1 / _USUAL_FRAMES))
+        count, length = len(self._clip.labels), int(self._random.geometric(1 / _USUAL_FRAMES))
         start = int(self._random.integers(1 - length, count))
         return _Spell(int(self._random.choice(choices)), range(max(0, start), min(count, start + length)))
 
     def _mistake_objects(self, labels: np.ndarray, noise: np.ndarray) -> None:
         """Give a random share of some objects a wrong class. The first label map has no truth, and stays as it is."""
-        glimpse, random = self._glimpse, self._random
+        clip, random = self._clip, self._random
         wrong = np.zeros((len(labels), 256), np.int16)
         levels = np.full((len(labels), 256), np.inf, np.float32)
-        for identity in 1 + np.flatnonzero(random.random(len(glimpse.kinds)) < _OBJECT_SHARE * self._severity):
-            spell = self._spell(_MISTAKEN_FOR[KINDS[glimpse.kinds[identity - 1]].family])
+        for identity in 1 + np.flatnonzero(random.random(len(clip.kinds)) < _OBJECT_SHARE * self._severity):
+            spell = self._spell(_MISTAKEN_FOR[KINDS[clip.kinds[identity - 1]].family])
             wrong[spell.frames, identity] = spell.label
             levels[spell.frames, identity] = random.normal(0, 0.9) + random.normal(0, 0.4, len(spell.frames))
 
-        for time, (instances, scenery) in enumerate(zip(glimpse.instances, glimpse.scenery, strict=True), start=1):
+        for time, (instances, scenery) in enumerate(zip(clip.instances, clip.scenery, strict=True), start=1):
             is_wrong = noise[time] > cv2.LUT(instances, levels[time])
             classes = wrong[time][instances[is_wrong]]
             labels[time][is_wrong] = np.where(classes == _MISSED, scenery[is_wrong], classes)
 
     def _see_through_fences(self, labels: np.ndarray, noise: np.ndarray) -> None:
         """Let fragments of hidden objects show through fences, and let fences spread over the objects above them."""
-        glimpse, level = self._glimpse, self._random.uniform(-0.5, 1.2)
+        clip, level = self._clip, self._random.uniform(-0.5, 1.2)
         classes = np.zeros(256, np.uint8)
-        classes[glimpse.instances] = glimpse.labels[1:]
+        classes[clip.instances] = clip.labels[1:]
         upward = np.ones((self._random.integers(2, 12), 1), np.uint8)
-        for time, (instances, hidden) in enumerate(zip(glimpse.instances, glimpse.hidden, strict=True), start=1):
+        for time, (instances, hidden) in enumerate(zip(clip.instances, clip.hidden, strict=True), start=1):
             is_in_front = (labels[time] == _FENCE) & (hidden > 0)
             if is_in_front.any():
                 shows = is_in_front & (noise[time] > level) & (classes[hidden] > 0)
@@ -149,7 +149,7 @@ class Mistakes:
 
     def _fray_poles(self, labels: np.ndarray, noise: np.ndarray) -> None:
         level = 2 - 1.7 * self._severity
-        for one, scenery, field in zip(labels[1:], self._glimpse.scenery, noise[1:], strict=True):
+        for one, scenery, field in zip(labels[1:], self._clip.scenery, noise[1:], strict=True):
             is_pole = one == _POLE
             beside = cv2.dilate(scenery * (scenery != _POLE), np.ones((1, 7), np.uint8))
             is_missed = is_pole & (field > level) & (beside > 0)
@@ -160,23 +160,23 @@ class Mistakes:
         """Put gaps into trees. Their number grows with the share of the frame that trees cover."""
         for _ in range(self._random.poisson(_NUM_GAPS * self._severity)):
             spell, center_px = self._spell(_BEHIND_CROWNS), self._random.uniform(0, self._size[::-1])
-            if self._glimpse.labels[spell.frames.start][self._pixel(center_px)] == _VEGETATION:
+            if self._clip.labels[spell.frames.start][self._pixel(center_px)] == _VEGETATION:
                 self._add_blob(labels, noise, spell, center_px)
 
     def _blob_spell(self) -> _Spell:
         spell = self._spell(_BLOB_CLASSES)
         stays = spell.label == _UNLABELED and self._random.random() < 0.7  # as bins, boxes and benches do
-        return spell._replace(frames=range(len(self._glimpse.labels))) if stays else spell
+        return spell._replace(frames=range(len(self._clip.labels))) if stays else spell
 
     def _near_the_horizon(self) -> np.ndarray:
         height, width = self._size
-        horizon_px = height / 2 + width * self._glimpse.camera[0, 1]
+        horizon_px = height / 2 + width * self._clip.camera[0, 1]
         return np.array([self._random.uniform(0, width), self._random.normal(horizon_px - 10, height / 6)])
 
     def _add_blob(self, labels: np.ndarray, noise: np.ndarray, spell: _Spell, center_px: np.ndarray) -> None:
         """Give a wrong class to one class around a place, which travels with the street."""
         radii_px = np.exp(self._random.uniform(*np.log(_BLOB_RADII_PX)) + self._random.normal(0, 0.4, 2))
-        host = self._glimpse.labels[spell.frames.start][self._pixel(center_px)]
+        host = self._clip.labels[spell.frames.start][self._pixel(center_px)]
         for time in spell.frames:
             window, is_inside = self._ragged_ellipse(center_px, radii_px, noise[time])
             labels[time][window][is_inside & ((labels[time][window] == host) | (spell.label == _UNLABELED))] = spell.label
@@ -184,10 +184,10 @@ class Mistakes:
 
     def _moved(self, center_px: np.ndarray, radii_px: np.ndarray, time: int) -> tuple[np.ndarray, np.ndarray]:
         """Carry an ellipse from one label map to the next, at the depth of what it lies on."""
-        time = min(time, len(self._glimpse.camera) - 1)
-        aside, horizon, speed, yaw, pitch, _ = self._glimpse.camera[time]
+        time = min(time, len(self._clip.camera) - 1)
+        aside, horizon, speed, yaw, pitch, _ = self._clip.camera[time]
         (height, width), (row, column) = self._size, self._pixel(center_px)
-        growth = 1 + speed * float(self._glimpse.disparities[time, 0, row // CELL_PX, column // CELL_PX])
+        growth = 1 + speed * float(self._clip.disparities[time, 0, row // CELL_PX, column // CELL_PX])
         vanishing_px = np.array([width / 2 + width * aside, height / 2 + width * horizon])
         return vanishing_px + growth * (center_px - vanishing_px) - width * np.array([yaw, pitch]), growth * radii_px
 

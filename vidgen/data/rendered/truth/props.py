@@ -1,6 +1,6 @@
 """What real streets have and generated roads lack: large trees, houses across the way, islands, masts, stacks of signs and crowds.
 
-A network that has only seen tidy corridors takes every wall for one that runs along the road. So each glimpse gets a random
+A network that has only seen tidy corridors takes every wall for one that runs along the road. So each clip gets a random
 choice of these, which need not make sense as a town.
 """
 
@@ -28,7 +28,7 @@ _VEHICLE_ODDS = {"car": 0.76, "van": 0.1, "truck": 0.07, "bus": 0.07}
 
 
 class Props:
-    """The random additions to one glimpse.
+    """The random additions to one clip.
 
     Args:
         curb_m: how far aside the asphalt ends.

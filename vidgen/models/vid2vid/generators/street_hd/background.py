@@ -21,7 +21,7 @@ from vidgen.models.vid2vid.generators.street_hd.catalog import (
     NUM_CLASSES,
     NUM_HOUSES,
     ROOF_M,
-    SWATCHES,
+    TEXTURE_SAMPLES,
     Surface,
 )
 from vidgen.models.vid2vid.generators.street_hd.ground import Ground, Paint, Road, Rows, curbs, ground_at, markings
@@ -31,7 +31,7 @@ from vidgen.models.vid2vid.generators.street_hd.walls import Lots
 _TEXTURES = tuple(NUM_HOUSES + max(0, surface - 1) for surface in Surface)
 """The number of each surface's texture. Each house has its own."""
 SIZES_M = tuple(
-    SWATCHES[0 if surface == Surface.HOUSE else texture].size_m for surface, texture in zip(Surface, _TEXTURES, strict=True)
+    TEXTURE_SAMPLES[0 if surface == Surface.HOUSE else texture].size_m for surface, texture in zip(Surface, _TEXTURES, strict=True)
 )
 _LAYERS = tuple(next((number for number, layer in enumerate(walls.LAYERS) if surface in layer), 0) for surface in Surface)
 _MIN_CONFIRMED = 0.25

@@ -94,7 +94,7 @@ def class_of(lineage: tuple[str, ...]) -> int:
     return next((_CLASSES[name] for name in lineage if name in _CLASSES), Group.UNKNOWN)
 
 
-class Swatch(NamedTuple):
+class TextureSample(NamedTuple):
     """The texture of a surface: its width in texels, and the meters that it covers across and down."""
 
     name: str
@@ -102,25 +102,25 @@ class Swatch(NamedTuple):
     size_m: tuple[float, float]
 
 
-SWATCH_HEIGHT = 512
+TEXTURE_SAMPLE_HEIGHT = 512
 NUM_HOUSES = 8
 LOT_M = 12.0
 """The width of a house."""
 GROUND_FLOOR_M, FLOOR_M, ROOF_M = 4.0, 3.25, 3.25
 """The texture of a house has a ground floor, two upper floors and a roof."""
 HOUSE_M = GROUND_FLOOR_M + 2 * FLOOR_M + ROOF_M
-SWATCHES = (
-    *(Swatch(f"house-{number}", 448, (LOT_M, HOUSE_M)) for number in range(NUM_HOUSES)),
-    Swatch("sky", 256, (1.0, 0.5)),  # in radians
-    Swatch("foliage", 768, (18.0, 12.0)),
-    Swatch("fence", 256, (6.0, 1.75)),
-    Swatch("wall", 256, (6.0, 1.75)),
-    Swatch("road", 1024, (25.6, 6.4)),  # the ground's textures run along the road
-    Swatch("pavement", 384, (9.6, 9.6)),
-    Swatch("terrain", 384, (9.6, 9.6)),
-    Swatch("hood", 64, (1.0, 1.0)),
-    Swatch("pole", 64, (1.0, 1.0)),
-    Swatch("paint", 64, (25.6, 6.4)),
+TEXTURE_SAMPLES = (
+    *(TextureSample(f"house-{number}", 448, (LOT_M, HOUSE_M)) for number in range(NUM_HOUSES)),
+    TextureSample("sky", 256, (1.0, 0.5)),  # in radians
+    TextureSample("foliage", 768, (18.0, 12.0)),
+    TextureSample("fence", 256, (6.0, 1.75)),
+    TextureSample("wall", 256, (6.0, 1.75)),
+    TextureSample("road", 1024, (25.6, 6.4)),  # the ground's textures run along the road
+    TextureSample("pavement", 384, (9.6, 9.6)),
+    TextureSample("terrain", 384, (9.6, 9.6)),
+    TextureSample("hood", 64, (1.0, 1.0)),
+    TextureSample("pole", 64, (1.0, 1.0)),
+    TextureSample("paint", 64, (25.6, 6.4)),
 )
 """The houses, and then the other surfaces in the order of `Surface`."""
 
@@ -201,6 +201,6 @@ USUAL_PAINTS = ("silver", "black", "white", "navy", "silver", "gray", "red", "wh
 
 SEQUENCE_FRAMES = 8
 """The geometry network learns from sequences of this length."""
-GLIMPSES, SEQUENCES, MISTAKES, PORTRAITS, SWATCH_VIEWS = "glimpses", "sequences", "mistakes", "portraits", "swatches"
-TRUTH_SOURCES = GLIMPSES, SEQUENCES, MISTAKES, PORTRAITS, SWATCH_VIEWS
+CLIPS, SEQUENCES, MISTAKES, OBJECT_CROPS, TEXTURE_VIEWS = "glimpses", "sequences", "mistakes", "portraits", "swatches"
+TRUTH_SOURCES = CLIPS, SEQUENCES, MISTAKES, OBJECT_CROPS, TEXTURE_VIEWS
 """The names by which a stage of training asks for each kind of the renderer's truth."""

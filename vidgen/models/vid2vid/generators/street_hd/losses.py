@@ -1,6 +1,6 @@
 """The losses that compare the predictions of `street-hd` with the renderer's truth, and its background with real frames.
 
-The truth of one frame of N glimpses, whose maps have pixels [H,W] or cells [h,w]:
+The truth of one frame of N clips, whose maps have pixels [H,W] or cells [h,w]:
 
     labels            [N,H,W], the classes of the catalog, with a segmenter's errors; `labels_before` has the previous ones
     object_ids        [N,H,W], or zeros
@@ -13,7 +13,7 @@ The truth of one frame of N glimpses, whose maps have pixels [H,W] or cells [h,w
     objects           [N,7,h,w], the kind, the view angle, the box and the stride that each cell should vote for
     owners            [N,2,h,w], the id of that object, and the id of the one that the scenery hides there; 0 for none
 
-The truth of N portraits, whose maps have four pixels along each cell of a crop:
+The truth of N object crops, whose maps have four pixels along each cell of a crop:
 
     colors            [N,3,H,W] in -1..1
     cover             [N,2,H,W], the opacity and the darkness of the shadow
@@ -63,16 +63,16 @@ _PLATE_KIND_WEIGHT = 5.0
 _EDGE_CELLS = 1.0
 """The distance to an object's edge matters mostly within this reach."""
 _NUM_COLOR_SAMPLES = 4096
-"""Of each portrait."""
+"""Of each object crop."""
 _SMOOTHNESS_WEIGHTS = (0.05, 0.05, 0.05, 0.25, 0.5)
 """For the three colors of objects, for their brightness, and for their share of paint."""
 _COLOR_DECAY, _BRIGHTNESS_DECAY = 0.03, 0.05
-"""These keep the texels gray that no portrait shows. Smoothing alone would fill a bicycle's wheels with the white of their rims."""
+"""These keep the texels gray that no crop shows. Smoothing alone would fill a bicycle's wheels with the white of their rims."""
 _PLAIN_SURFACES = (Surface.SKY, Surface.ROAD, Surface.PAVEMENT, Surface.TERRAIN, Surface.HOOD, Surface.PAINT)
 
 
 def geometry_losses(geometry: Geometry, motion: Tensor, truth: Truth) -> Losses:
-    """Compare what the geometry network sees in N glimpses, and the motion [N,3] that was fitted with it, with their truth."""
+    """Compare what the geometry network sees in N clips, and the motion [N,3] that was fitted with it, with their truth."""
     surfaces = grids.class_shares(truth["surfaces_behind"].long(), CELL_PX, len(Surface))
     objects = F.avg_pool2d(truth["is_object"][:, None].float(), CELL_PX)
     vanishing_point, true_motion, _ = truth["camera"].split([2, 3, 1], dim=1)
@@ -180,12 +180,12 @@ def _object_losses(geometry: Geometry, truth: Truth) -> Losses:
 
 
 def objects_of(truth: Truth) -> Objects:
-    """Return the objects of N portraits."""
+    """Return the objects of N object crops."""
     return Objects(truth["object_style"], truth["pose"][:, 0], truth["pose"][:, 1:], truth["paint"], truth["gait"])
 
 
-def portrait_losses(crops: Crops, textures: Textures, truth: Truth) -> Losses:
-    """Compare the maps of N objects with their portraits. The textures learn at the true coordinates, so that they stay sharp."""
+def object_crop_losses(crops: Crops, textures: Textures, truth: Truth) -> Losses:
+    """Compare the maps of N objects with their true crops. The textures learn at the true coordinates, so that they stay sharp."""
     objects, maps = objects_of(truth), torch.stack(crops, dim=1)
     opacity, shadow = F.avg_pool2d(truth["cover"], 4).unbind(1)
     distance = F.avg_pool2d(truth["distances"], 4)[:, 0]

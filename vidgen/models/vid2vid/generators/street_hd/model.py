@@ -1,9 +1,9 @@
 """Joins the network of `street-hd` to the recurrence, and says what trains each of its parts.
 
-geometry     glimpses: depth, motion, lanes and boxes against the renderer's truth
+geometry     short clips: depth, motion, lanes and boxes against the renderer's truth
 sequences    the same along eight frames with a segmenter's errors, while it reads its own last prediction
-textures     swatches: the background's textures against flat views of the renderer's surfaces
-objects      portraits: coordinates, outlines, shadows and textures of single objects
+textures     texture samples: the background's textures against flat views of the renderer's surfaces
+objects      object crops: coordinates, outlines, shadows and textures of single objects
 frames       the shading, against real frames
 clips        the shading and the occlusion mask, also against the image and temporal discriminators
 mask         sequences: the occlusion mask, against what it would have drawn from label maps without errors
@@ -24,7 +24,7 @@ from vidgen.models.networks.encoding import fold_time
 from vidgen.models.networks.warps import warp_bicubic
 from vidgen.models.translators.base import Networks
 from vidgen.models.vid2vid.generators.street_hd import catalog, decoder, grids, losses, perception, steps, track_management, tracks
-from vidgen.models.vid2vid.generators.street_hd.catalog import GLIMPSES, MISTAKES, PORTRAITS, SEQUENCES, SWATCH_VIEWS
+from vidgen.models.vid2vid.generators.street_hd.catalog import CLIPS, MISTAKES, OBJECT_CROPS, SEQUENCES, TEXTURE_VIEWS
 from vidgen.models.vid2vid.generators.street_hd.layers import BLOCK_PX
 from vidgen.models.vid2vid.generators.street_hd.network import Picture, StreetNetwork
 from vidgen.models.vid2vid.generators.street_hd.perception import Memory
@@ -37,8 +37,8 @@ from vidgen.models.vid2vid.settings import Config
 from vidgen.models.vid2vid.settings.street_hd import StreetHdSettings
 from vidgen.types import Batch, Condition, Losses, OptimizerSettings, Output, Phase, Stage, Step
 
-_LEARNING_RATES = {GLIMPSES: 3e-3, SEQUENCES: 2e-3, SWATCH_VIEWS: 4e-2, PORTRAITS: 3e-3, MISTAKES: 1e-2}
-_STAGE_NAMES = {GLIMPSES: "geometry", SEQUENCES: "sequences", SWATCH_VIEWS: "textures", PORTRAITS: "objects", MISTAKES: "mask"}
+_LEARNING_RATES = {CLIPS: 3e-3, SEQUENCES: 2e-3, TEXTURE_VIEWS: 4e-2, OBJECT_CROPS: 3e-3, MISTAKES: 1e-2}
+_STAGE_NAMES = {CLIPS: "geometry", SEQUENCES: "sequences", TEXTURE_VIEWS: "textures", OBJECT_CROPS: "objects", MISTAKES: "mask"}
 _WARMUP_SHARE, _DECAY_SHARE = 0.01, 0.6
 _BETAS = (0.9, 0.99)
 _TEXTURE_RATE = 8.0
@@ -159,10 +159,10 @@ class StreetHdModel(Vid2Vid):
     def stages(cls, config: Config, steps_per_epoch: int) -> tuple[Stage, ...]:
         settings = config.generator_as(StreetHdSettings)
         return (
-            *_stages_on(GLIMPSES, settings.geometry_steps, decay_share=0 if settings.sequence_steps else _DECAY_SHARE),
+            *_stages_on(CLIPS, settings.geometry_steps, decay_share=0 if settings.sequence_steps else _DECAY_SHARE),
             *_stages_on(SEQUENCES, settings.sequence_steps, decay_share=1 - _WARMUP_SHARE),
-            *_stages_on(SWATCH_VIEWS, settings.texture_steps),
-            *_stages_on(PORTRAITS, settings.object_steps),
+            *_stages_on(TEXTURE_VIEWS, settings.texture_steps),
+            *_stages_on(OBJECT_CROPS, settings.object_steps),
             *super().stages(config, steps_per_epoch),
             *_stages_on(MISTAKES, settings.mask_steps),
         )
@@ -172,9 +172,9 @@ class StreetHdModel(Vid2Vid):
         rates: dict[nn.Module, float] = {network.shader: 1.0, network.mask: 1.0}
         if _learns_geometry(stage):
             rates = {network.geometry: 1.0}
-        elif SWATCH_VIEWS in stage.mixture:
+        elif TEXTURE_VIEWS in stage.mixture:
             rates = {network.textures: 1.0}
-        elif PORTRAITS in stage.mixture:
+        elif OBJECT_CROPS in stage.mixture:
             rates = {network.foreground.places: 1.0, network.foreground.textures: _TEXTURE_RATE}
         elif MISTAKES in stage.mixture:
             rates = {network.mask: 1.0}
@@ -187,13 +187,13 @@ class StreetHdModel(Vid2Vid):
         memory: Memory = {}
         if _learns_geometry(step.stage):
             truth = {name: value[:, batch.start] for name, value in truth.items()}
-            geometry, motion, memory = perception.glimpse(network.geometry, truth, carry.memory if carry else {})
+            geometry, motion, memory = perception.perceive_clip(network.geometry, truth, carry.memory if carry else {})
             found = losses.geometry_losses(geometry, motion, truth)
-        elif SWATCH_VIEWS in step.stage.mixture:
+        elif TEXTURE_VIEWS in step.stage.mixture:
             found = {"swatches": F.mse_loss(network.textures.texels(), truth["swatches"][0] / 127.5 - 1)}
-        elif PORTRAITS in step.stage.mixture:
+        elif OBJECT_CROPS in step.stage.mixture:
             crops = network.foreground.places(losses.objects_of(truth), truth["outline"] * self.settings.follows_outlines)
-            found = losses.portrait_losses(crops, network.foreground.textures, truth)
+            found = losses.object_crop_losses(crops, network.foreground.textures, truth)
         elif MISTAKES in step.stage.mixture:
             return self._rollout_on_mistakes(batch, step, carry)
         else:
@@ -201,7 +201,7 @@ class StreetHdModel(Vid2Vid):
         return Output(batch.window_target, extras={"losses": found}), Carry(memory=memory)
 
     def _rollout_on_mistakes(self, batch: Batch, step: Step, carry: Carry | None) -> tuple[Output, Carry]:
-        """Draw a frame of some glimpses, whose classes first become labels of this model."""
+        """Draw a frame of some clips, whose classes first become labels of this model."""
         classes, truth = self.settings.classes, batch.condition.tensors
         labels = truth["labels"].new_tensor([classes.index(one) if one in classes else -1 for one in range(1 + catalog.RIDER)])
         condition = Condition(labels=labels[truth["labels"]], surfaces_behind=truth["surfaces_behind"])
@@ -266,7 +266,7 @@ class StreetHdModel(Vid2Vid):
 
 
 def _learns_geometry(stage: Stage) -> bool:
-    return GLIMPSES in stage.mixture or SEQUENCES in stage.mixture
+    return CLIPS in stage.mixture or SEQUENCES in stage.mixture
 
 
 def _stages_on(source: str, num_steps: int, decay_share: float = _DECAY_SHARE) -> Iterator[Stage]:

@@ -21,7 +21,7 @@ from torch.nn import functional as F
 from flow.warp import in_frame
 from vidgen.models.networks.layers import without_autocast
 from vidgen.models.vid2vid.generators.street_hd import background, decoder, fast, grids, layers, outlines, perception, tracks
-from vidgen.models.vid2vid.generators.street_hd.catalog import CELL_PX, SWATCH_HEIGHT, SWATCHES, Group, Surface
+from vidgen.models.vid2vid.generators.street_hd.catalog import CELL_PX, TEXTURE_SAMPLE_HEIGHT, TEXTURE_SAMPLES, Group, Surface
 from vidgen.models.vid2vid.generators.street_hd.foreground import Foreground
 from vidgen.models.vid2vid.generators.street_hd.geometry import GeometryNetwork, Labels
 from vidgen.models.vid2vid.generators.street_hd.layers import Sheet
@@ -85,7 +85,9 @@ class StreetNetwork(nn.Module):
         self.carries_places = carries_places
         self.register_buffer("classes", torch.tensor([*classes, Group.UNKNOWN]), persistent=False)  # the last one for -1
         self.geometry = GeometryNetwork()
-        self.textures = Textures([swatch.width for swatch in SWATCHES], SWATCH_HEIGHT, num_halvings=6)
+        self.textures = Textures(
+            [texture_sample.width for texture_sample in TEXTURE_SAMPLES], TEXTURE_SAMPLE_HEIGHT, num_halvings=6
+        )
         self.foreground = Foreground(follows_outlines=follows_outlines)
         self.shader = decoder.Shader()
         self.mask = decoder.MaskNetwork()

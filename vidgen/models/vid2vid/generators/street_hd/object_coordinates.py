@@ -31,7 +31,7 @@ _WIDTHS = (48, 48, 32)
 _COORDINATE_UNIT, _DISTANCE_UNIT, _LIGHT_UNIT = 0.2, 3.0, 0.3
 """These keep the network's raw results near 1."""
 UNTRAINED_LEVEL = 0.4
-"""Texels of 0 are dark gray, which suits the underside that no portrait shows."""
+"""Texels of 0 are dark gray, which suits the underside that no object crop shows."""
 
 
 class Objects(NamedTuple):

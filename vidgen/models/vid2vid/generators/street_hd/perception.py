@@ -133,7 +133,7 @@ def perceive(
         )
 
 
-def glimpse(network: GeometryNetwork, maps: Mapping[str, Tensor], memory: Memory) -> tuple[Geometry, Tensor, Memory]:
+def perceive_clip(network: GeometryNetwork, maps: Mapping[str, Tensor], memory: Memory) -> tuple[Geometry, Tensor, Memory]:
     """Run the geometry network as training does. Returns its result, the camera's motion [N,3], and the memory for the next frame.
 
     Args:

@@ -30,7 +30,7 @@ SIZE = (320, catalog.WORKING_WIDTH)
 _SKY, _TERRAIN, _SIGN, _LIGHT = map(TABLE.names.index, ("sky", "terrain", "traffic sign", "traffic light"))
 _MAX_OBJECTS = 255
 _PERIOD_S = 12.0
-"""The glimpses of a drive lie within this time, so that they share its blocks."""
+"""The clips of a drive lie within this time, so that they share its blocks."""
 _DETAILED_SHARE = 0.7
 """The others have the plain vehicles and people of `data drive`."""
 _TRAFFIC_SHARES = (1.0, 0.6, 0.25)
@@ -47,7 +47,7 @@ _LANE_AHEAD_M = (0.0, 15.0, 30.0)
 """The center line is described by the parabola through its points at these distances."""
 
 
-class Glimpse(NamedTuple):
+class TruthClip(NamedTuple):
     """T frames with N objects. The maps have the classes of `TABLE`, and the size `SIZE` unless they are given in cells.
 
     Attributes:
@@ -71,7 +71,7 @@ class Glimpse(NamedTuple):
     objects: np.ndarray
 
     @classmethod
-    def read(cls, arrays: Mapping[str, np.ndarray]) -> Glimpse:
+    def read(cls, arrays: Mapping[str, np.ndarray]) -> TruthClip:
         """Read the arrays of a file. Those without `hidden` have the truth of a single frame, and no time axis."""
         if "hidden" in arrays:
             return cls(*(arrays[name] for name in cls._fields))
@@ -89,11 +89,11 @@ class Glimpse(NamedTuple):
         """Which frames show each object, bool [T,N]. The rows of `objects` for other frames are filled with ones."""
         return (self.objects != 1).any(axis=2)
 
-    def part(self, start: int, count: int) -> Glimpse:
+    def part(self, start: int, count: int) -> TruthClip:
         """Return some of its frames. Past its end, everything stands still."""
         times = np.arange(start, start + count)
         last = len(self.camera) - 1
-        part = Glimpse(self.labels[[start, *(1 + times.clip(max=last))]], *(field[times.clip(max=last)] for field in self[1:]))
+        part = TruthClip(self.labels[[start, *(1 + times.clip(max=last))]], *(field[times.clip(max=last)] for field in self[1:]))
         part.camera[times > last, 2:5] = 0
         return part
 
@@ -142,7 +142,7 @@ class _View(NamedTuple):
         return level_m * catalog.CAMERA_HEIGHT_M / (pinhole.focal_length * pinhole.height_m)
 
     def describe(self, actor: Actor, solid: Solid, time_s: float) -> list[float]:
-        """Return the row of `Glimpse.objects` for an actor that has these triangles at some time."""
+        """Return the row of `TruthClip.objects` for an actor that has these triangles at some time."""
         ((right_m, _, ahead_m),) = self.pose.local(actor.pose_at(time_s).position_m[None])
         view = actor.pose.heading - self.pose.heading - math.atan2(right_m, ahead_m)
         box = box_on_cylinder(self.nominal(solid.corners_m.reshape(-1, 3)))
@@ -170,12 +170,12 @@ class _View(NamedTuple):
         return triangles, pinhole.focal_length * pinhole.height_m / depth_m
 
 
-def glimpses_of(drive: Drive, start_s: float, count: int, random: Generator) -> Iterator[Glimpse]:
+def clips_of(drive: Drive, start_s: float, count: int, random: Generator) -> Iterator[TruthClip]:
     """Look at the road of a drive at random moments, each time with another camera, other proportions and other props."""
     scene = DriveScene(drive)
     scenery_of = functools.cache(lambda block: _without_plates(scene.route.scenery(block)))
     for time_s in random.uniform(start_s, start_s + _PERIOD_S, count).tolist():
-        yield _Moment(scene, time_s, join(map(scenery_of, scene.blocks_at(time_s))), random).glimpse()
+        yield _Moment(scene, time_s, join(map(scenery_of, scene.blocks_at(time_s))), random).clip()
 
 
 def _without_plates(scenery: Solid) -> Solid:
@@ -197,7 +197,7 @@ class _Moment:
         self._drift = random.normal(0, 0.02)
         self._views = self._choose_path(self._choose_view())
 
-    def glimpse(self) -> Glimpse:
+    def clip(self) -> TruthClip:
         """Draw all frames, and measure those after the first."""
         props = Props(self._place, self._scene.route.layout.curb_m * self._stretch[0], self._random)
         fixtures = [*props.signposts(), *props.masts(), *props.yards()]
@@ -214,7 +214,7 @@ class _Moment:
         visible = np.argsort(-areas, kind="stable")[: min(np.count_nonzero(areas), _MAX_OBJECTS)]
         ids = np.zeros(1 + len(everyone), np.uint8)
         ids[1 + visible] = 1 + np.arange(len(visible))
-        return Glimpse(
+        return TruthClip(
             labels=labels,
             instances=ids[owners],
             hidden=ids[hidden],
@@ -226,7 +226,7 @@ class _Moment:
         )
 
     def _frame(self, number: int, scenery: Solid, everyone: Sequence[Actor]) -> tuple[_Maps, _Maps, np.ndarray]:
-        """Return the maps of a frame with and without its objects, and a row of `Glimpse.objects` for every actor."""
+        """Return the maps of a frame with and without its objects, and a row of `TruthClip.objects` for every actor."""
         view, time_s = self._views[number], number * self._interval_s
         nothing = Solid(np.zeros((0, 3, 3)), np.zeros(0, np.uint8))
         solids = [actor.solid_at(time_s) if view.may_show(actor.pose_at(time_s)) else nothing for actor in everyone]
@@ -308,7 +308,7 @@ class _Moment:
 
 
 def _disparities(shown: _Maps, behind: _Maps) -> np.ndarray:
-    """Return one frame of `Glimpse.disparities`."""
+    """Return one frame of `TruthClip.disparities`."""
     cell = catalog.CELL_PX
     middles = np.s_[cell // 2 :: cell, cell // 2 :: cell]
     nearest = cv2.dilate(shown.disparity, np.ones((cell, cell), np.uint8))

@@ -11,7 +11,7 @@ import numpy as np
 from numpy.random import Generator
 
 from vidgen.data.rendered.truth.actors import FIGURE_KINDS, VEHICLE_SHAPES
-from vidgen.data.rendered.truth.glimpses import box_on_cylinder
+from vidgen.data.rendered.truth.clips import box_on_cylinder
 from vidgen.media.geometry.coordinates import scaling, transformed
 from vidgen.media.geometry.pinhole import Pose
 from vidgen.models.vid2vid.generators.street_hd import catalog
@@ -49,7 +49,7 @@ _END_DENSITY = 1.6
 _RENDERED_PX = (220, 340)
 
 
-class Portrait(NamedTuple):
+class ObjectCrop(NamedTuple):
     """The maps have the size `SIZE`.
 
     Attributes:
@@ -72,7 +72,7 @@ class Portrait(NamedTuple):
     gait: np.ndarray
 
     @classmethod
-    def read(cls, arrays: Mapping[str, np.ndarray]) -> Portrait:
+    def read(cls, arrays: Mapping[str, np.ndarray]) -> ObjectCrop:
         """Read the arrays of a file, which may lack the gait."""
         complete = {"gait": np.zeros(2, np.float32), **arrays}
         return cls(*(complete[name] for name in cls._fields))
@@ -117,7 +117,7 @@ class _Picture(NamedTuple):
     gait: tuple[float, float] = (0.0, 0.0)
 
 
-def portrait(library: Library, random: Generator) -> Portrait:
+def object_crop(library: Library, random: Generator) -> ObjectCrop:
     """Render an object of a random style from a random direction."""
     odds = np.array([_STYLE_ODDS[catalog.KINDS[kind].family] for kind in catalog.STYLE_KINDS])
     style = int(random.choice(len(odds), p=odds / odds.sum()))
@@ -138,7 +138,7 @@ def portrait(library: Library, random: Generator) -> Portrait:
     places = np.rint(PLACE_STEPS * places.clip(0, 1) * (alpha > 0)[..., None]).astype(np.int16)
     cover = cv2.convertScaleAbs(np.dstack([alpha, picture.shadow]), alpha=255)
     pose, gait = np.array([picture.view, *picture.box], np.float32), np.array(picture.gait, np.float32)
-    return Portrait(colors, cover, places, np.array(style), pose, paint.astype(np.float32), gait)
+    return ObjectCrop(colors, cover, places, np.array(style), pose, paint.astype(np.float32), gait)
 
 
 def _vehicle(kind: Kind, number: int, paint: np.ndarray, random: Generator) -> _Picture:

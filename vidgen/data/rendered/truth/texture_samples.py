@@ -32,8 +32,8 @@ _DISTANCE = ((0.042, 0.25, (0.35, 0.42, 0.48)), (0.024, 0.5, (0.22, 0.28, 0.24))
 relative to the sky's."""
 
 
-def swatches(library: Library) -> dict[str, np.ndarray]:
-    """Return an image uint8 [H,W,3] for each of `catalog.SWATCHES`, by name."""
+def texture_samples(library: Library) -> dict[str, np.ndarray]:
+    """Return an image uint8 [H,W,3] for each of `catalog.TEXTURE_SAMPLES`, by name."""
     light = Light(library, casts_of(library), _LIGHT)
 
     def color_of(name: str) -> np.ndarray:
@@ -49,7 +49,7 @@ def swatches(library: Library) -> dict[str, np.ndarray]:
     road = ground(_asphalt(), "road")
     pictures = {
         **{f"house-{number}": _with_standard_roof(house) for number, house in enumerate(houses)},
-        "sky": _with_distance(_resized(_sky(library), _swatch("sky").width)),
+        "sky": _with_distance(_resized(_sky(library), _texture_sample("sky").width)),
         "foliage": wall(seamless(shaded_leaves(town.pixels("foliage-0"))), "tree"),
         "fence": wall(_first_half(town.pixels("fence-0")), "fence"),
         "wall": wall(_first_half(town.pixels("wall-0")), "wall"),
@@ -60,7 +60,10 @@ def swatches(library: Library) -> dict[str, np.ndarray]:
         "pole": color_of("pole")[None, None],
         "paint": _PAINT_GAIN * road,
     }
-    return {swatch.name: _resized(pictures[swatch.name], swatch.width) for swatch in catalog.SWATCHES}
+    return {
+        texture_sample.name: _resized(pictures[texture_sample.name], texture_sample.width)
+        for texture_sample in catalog.TEXTURE_SAMPLES
+    }
 
 
 def _with_standard_roof(house: np.ndarray) -> np.ndarray:
@@ -73,7 +76,7 @@ def _with_standard_roof(house: np.ndarray) -> np.ndarray:
 def _asphalt() -> np.ndarray:
     """Cut a piece from the asphalt that repeats both ways; uint8 [along,across]."""
     # An eighth of each side overlaps.
-    along_px, across_px = (round(side_m * town.GROUND_TEXELS_PER_M * 8 / 7) for side_m in _swatch("road").size_m)
+    along_px, across_px = (round(side_m * town.GROUND_TEXELS_PER_M * 8 / 7) for side_m in _texture_sample("road").size_m)
     piece = town.with_stains(town.pixels("asphalt-0"))[:along_px, :across_px].astype(np.float32)
     stains = cv2.GaussianBlur(piece, (0, 0), _GRAIN_M * town.GROUND_TEXELS_PER_M) - piece.mean()
     piece = cv2.convertScaleAbs(piece - (1 - _STAIN_CONTRAST) * stains)
@@ -94,7 +97,7 @@ def _with_distance(sky: np.ndarray) -> np.ndarray:
     """Add hazy hills and woods above the horizon, which show in the gaps between houses."""
     height, width, _ = sky.shape
     random, picture = np.random.default_rng(0), sky.astype(np.float32)
-    elevations = _swatch("sky").size_m[1] * np.arange(height)[::-1, None] / height
+    elevations = _texture_sample("sky").size_m[1] * np.arange(height)[::-1, None] / height
     for number, (rise, clarity, color) in enumerate(_DISTANCE):
         waves = np.arange(1, width // 2 + 1) ** (0.5 * number - 1.4)  # woods are more jagged than hills
         skyline = np.fft.irfft(np.append(0, waves * np.exp(2j * np.pi * random.random(len(waves)))))
@@ -103,8 +106,8 @@ def _with_distance(sky: np.ndarray) -> np.ndarray:
     return picture
 
 
-def _swatch(name: str) -> catalog.Swatch:
-    return next(swatch for swatch in catalog.SWATCHES if swatch.name == name)
+def _texture_sample(name: str) -> catalog.TextureSample:
+    return next(texture_sample for texture_sample in catalog.TEXTURE_SAMPLES if texture_sample.name == name)
 
 
 def _first_half(pixels: np.ndarray) -> np.ndarray:
@@ -113,7 +116,7 @@ def _first_half(pixels: np.ndarray) -> np.ndarray:
 
 def _resized(picture: np.ndarray, width: int) -> np.ndarray:
     levels: np.ndarray = picture.clip(0, 255).astype(np.float32)
-    for size in ((width, len(levels)), (width, catalog.SWATCH_HEIGHT)):  # one side may shrink while the other grows
+    for size in ((width, len(levels)), (width, catalog.TEXTURE_SAMPLE_HEIGHT)):  # one side may shrink while the other grows
         is_shrinking = size[0] * size[1] < levels.shape[0] * levels.shape[1]
         levels = cv2.resize(levels, size, interpolation=cv2.INTER_AREA if is_shrinking else cv2.INTER_CUBIC)
     return cv2.convertScaleAbs(levels.clip(min=0))

@@ -11,8 +11,9 @@ from einops import rearrange
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from flow.warp import is_plain_inference
 from vidgen.models.networks.fast_convolution import Packed, convolved
-from vidgen.models.networks.layers import InstanceNorm, beside, is_plain_inference, tiles_of
+from vidgen.models.networks.layers import InstanceNorm, beside, tiles_of
 
 SLOPE = 0.2
 _HEAD_GAIN = 0.25

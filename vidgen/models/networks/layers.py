@@ -11,7 +11,7 @@ from einops import rearrange
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from flow.warp import is_plain_inference as is_plain_inference
+from flow.warp import is_plain_inference
 from vidgen.models.networks.choices import NormKind, Upsampling
 from vidgen.models.networks.noise import uniform_of_video
 

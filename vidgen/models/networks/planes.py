@@ -6,8 +6,8 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
+from flow.warp import is_plain_inference
 from vidgen.models.kernels import choice, opencv
-from vidgen.models.networks.layers import is_plain_inference
 
 
 def blend(image: Tensor, other: Tensor, mask: Tensor) -> Tensor:

@@ -18,9 +18,10 @@ from typing import NamedTuple
 import torch
 from torch import Tensor, nn
 
+from flow.warp import is_plain_inference
 from vidgen.models.networks import planes
 from vidgen.models.networks.encoding import fold_time
-from vidgen.models.networks.layers import is_plain_inference, pyramid
+from vidgen.models.networks.layers import pyramid
 from vidgen.models.networks.warps import warp_bicubic
 from vidgen.models.translators.base import Translator
 from vidgen.models.vid2vid.settings import Config

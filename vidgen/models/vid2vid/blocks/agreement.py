@@ -6,10 +6,9 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from flow.warp import in_frame, warp
+from flow.warp import in_frame, is_plain_inference, warp
 from vidgen.models.networks.compact_embedding import LabelWindow
 from vidgen.models.networks.compact_layers import averaged
-from vidgen.models.networks.layers import is_plain_inference
 from vidgen.models.networks.warps import warp_nearest
 
 _MAX_DIFFERENCE = 0.25

@@ -9,7 +9,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from vidgen.models.networks.layers import is_plain_inference
+from flow.warp import is_plain_inference
 from vidgen.models.networks.warps import blend_bicubic, warp_bilinear, warp_nearest
 
 

@@ -22,11 +22,12 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from flow.warp import is_plain_inference
 from vidgen.models.networks.compact import ADAM_BETAS, CompactLayers, Noise, default_blocks, default_widths, per_class_parameters
 from vidgen.models.networks.compact_embedding import LabelWindow
 from vidgen.models.networks.compact_layers import SLOPE, coordinates, enlarged, sharpened, space_to_depth
 from vidgen.models.networks.fast_convolution import convolved
-from vidgen.models.networks.layers import beside, is_plain_inference, planar
+from vidgen.models.networks.layers import beside, planar
 from vidgen.models.networks.tiled_noise import NoiseShift, draw_noise_shift, warped_noise
 from vidgen.models.networks.warps import warp_bicubic
 from vidgen.models.vid2vid.blocks.agreement import agreement, with_known

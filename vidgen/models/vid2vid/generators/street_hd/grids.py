@@ -10,8 +10,8 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
+from flow.warp import is_plain_inference
 from vidgen.models.networks import planes
-from vidgen.models.networks.layers import is_plain_inference
 from vidgen.models.vid2vid.generators.street_hd.catalog import CELL_PX, FOCAL_LENGTH, NUM_CLASSES, WORKING_WIDTH
 
 _ROW_MULTIPLE = 32

@@ -8,8 +8,8 @@ from __future__ import annotations
 import torch
 from torch import Tensor
 
+from flow.warp import is_plain_inference
 from vidgen.models.networks.derived import derived
-from vidgen.models.networks.layers import is_plain_inference
 from vidgen.models.vid2vid.generators.street_hd.catalog import CROP_SIZE, STYLE_KINDS
 from vidgen.models.vid2vid.generators.street_hd.object_coordinates import Crops, ObjectCoordinateNetwork, Objects, is_solid
 

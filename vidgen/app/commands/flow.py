@@ -243,7 +243,7 @@ class Table(Task):
             weights=self.engine_weights,
             middlebury=self.middlebury,
             motorcycle=self.motorcycle,
-            streets=held_out_pairs(self.num_streets),
+            streets=list(held_out_pairs(self.num_streets)),
         )
 
     def to_text(self, result: dict[str, Any]) -> str:

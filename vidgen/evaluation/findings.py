@@ -141,8 +141,8 @@ class Finder(Meter):
 
     def finish(self) -> InspectedFields:
         """The scores, the findings, and what they rest on."""
-        for frame, is_transition in self._transitions.finish():
-            self._inspect(*frame, is_transition=is_transition)
+        for delayed, is_transition in self._transitions.finish():
+            self._inspect(*delayed, is_transition=is_transition)
         output, notes = self._output, self._notes
         assert output is not None
         duration = self._inputs.times[self._num_frames]

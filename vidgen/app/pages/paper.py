@@ -27,7 +27,7 @@ _LATEX = {
     "↑": r"$\uparrow$",
     "↓": r"$\downarrow$",
 }
-_BEYOND_LATIN = re.compile("[^\x00-\xff±↑↓]")
+_LAST_LATIN = 0xFF
 
 
 def paper_files(comparison: ModelComparison) -> dict[str, bytes]:
@@ -92,7 +92,7 @@ def _markdown(comparison: ModelComparison) -> str:
 def _latex(comparison: ModelComparison) -> str:
     def escaped(text: str) -> str:
         """Characters that pdfLaTeX would stop at become their code points."""
-        return _BEYOND_LATIN.sub(lambda match: f"(U+{ord(match[0]):04X})", text).translate(str.maketrans(_LATEX))
+        return "".join(_LATEX.get(sign, sign if ord(sign) <= _LAST_LATIN else f"(U+{ord(sign):04X})") for sign in text)
 
     def line(cells: Sequence[str]) -> str:
         return " & ".join(cells) + r" \\"

@@ -46,7 +46,7 @@ def drift_of_models(models: Mapping[str, Sequence[Sequence[DriftCurve]]], kind: 
     for clips, color, marker in zip(models.values(), cycle(_COLORS), cycle(_MARKERS)):
         series = [np.concatenate([(curve.times, curve.values) for curve in curves], axis=1) for curves in clips]
         times = np.linspace(min(each[0, 0] for each in series), max(each[0, -1] for each in series), _NUM_TIMES)
-        values = np.array([np.interp(times, *each, left=np.nan, right=np.nan) for each in series])
+        values = np.array([np.interp(times, each[0], each[1], left=np.nan, right=np.nan) for each in series])
         axes.plot(times, np.ma.masked_invalid(values).mean(axis=0), color=color, linestyle=":", linewidth=1)
         lines += axes.plot(times, values.mean(axis=0), color=color, marker=marker, markevery=_NUM_TIMES // 10, markersize=4)
     axes.set(xlim=0, ylim=0)

@@ -129,7 +129,7 @@ class ChangeTracker:
         self.size = CELL * round(math.sqrt(NUM_CELLS * aspect)), CELL * round(math.sqrt(NUM_CELLS / aspect))
         self._grid = np.dstack(np.meshgrid(*(np.arange(side, dtype=np.float32) for side in self.size)))
         self._past: deque[_Bands] = deque(maxlen=LAG)
-        self.small = np.zeros((*self.size[::-1], 3), np.uint8)
+        self.small: np.ndarray = np.zeros((*self.size[::-1], 3), np.uint8)
         self.flow = np.zeros_like(self._grid)
         self._luma_change = np.zeros(self.size[::-1], np.float32)
         self._difference = np.zeros(1)

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from typing import TypeVar
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any, TypeVar, cast
 
 import torch
 from torch import Tensor, nn
@@ -93,7 +93,8 @@ class _EncoderBlock(nn.Module):
         self.mlp = nn.Sequential(nn.Linear(width, hidden), nn.GELU(), nn.Identity(), nn.Linear(hidden, width))
 
     def forward(self, tokens: Tensor) -> Tensor:
-        attention, (widen, activate, _, narrow) = self.self_attention, self.mlp
+        attention = self.self_attention
+        widen, activate, _, narrow = cast("Iterable[Any]", self.mlp)
         projected = _linear(self.ln_1(tokens), attention.in_proj_weight, attention.in_proj_bias)
         queries, keys, values = projected.unflatten(-1, (3, attention.num_heads, -1)).permute(2, 0, 3, 1, 4)
         attended = F.scaled_dot_product_attention(queries, keys, values).transpose(1, 2).flatten(2)

@@ -159,7 +159,11 @@ def test_a_save_can_be_repeated_by_a_page_that_missed_the_answer(studio: str, cl
 
 @pytest.mark.parametrize(
     ("name", "content", "reason"),
-    [("notes.txt", b"hello", b"neither a video nor an image"), ("clip.mp4", b"no video", b"not a readable video"), ("clip.mp4", b"", b"empty")],
+    [
+        ("notes.txt", b"hello", b"neither a video nor an image"),
+        ("clip.mp4", b"no video", b"not a readable video"),
+        ("clip.mp4", b"", b"empty"),
+    ],
 )
 def test_a_file_that_is_no_clip_is_refused_and_leaves_nothing(studio: str, name: str, content: bytes, reason: bytes) -> None:
     before = ask(studio, "api/projects")[2]

@@ -34,7 +34,7 @@ from vidgen.evaluation.inputs import FramesLike, Inputs, is_set, name_of, open_s
 from vidgen.evaluation.kinds import MELTING
 from vidgen.evaluation.look import LOOK_METRICS, LookMeter
 from vidgen.evaluation.map_scores.measuring import evaluate_maps
-from vidgen.evaluation.map_scores.options import MapOptions
+from vidgen.evaluation.map_scores.options import MapOptions, asks_for_pictures
 from vidgen.evaluation.metrics import temporal
 from vidgen.evaluation.metrics.features import MIN_SIDE, FeatureMeter, feature_scores
 from vidgen.evaluation.metrics.fidelity import AlignmentMeter, FidelityMeter, fidelity_scores
@@ -189,7 +189,8 @@ def evaluate(
         flow.errors.FlowError: the engine cannot be used.
     """
     options = Options(**{name: value for name, value in locals().items() if name != "result"}).following_protocol()
-    if kind is None and isinstance(result, str | Path) and are_label_maps(result):
+    may_be_maps = kind is None and not asks_for_pictures(metrics, protocol)
+    if may_be_maps and isinstance(result, str | Path) and are_label_maps(result):
         log.info("%s: read as label maps; if they are pictures, add `kind` pictures", name_of(result))
         kind = "labels"
     if kind not in (None, "pictures"):

@@ -227,6 +227,12 @@ class Evaluate(MapInputs, KindTask):
             raise ConfigError(f"`{of_batches[0]}`: only applies to batch evaluation, which needs an output folder", hint=hint)
         super().check()
 
+    def for_inputs(self) -> Evaluate:
+        """Recognize label maps, unless scores of pictures are named."""
+        from vidgen.evaluation.map_scores.options import asks_for_pictures
+
+        return self if asks_for_pictures(self.metrics, self.protocol) else super().for_inputs()
+
     def for_terminal(self) -> Evaluate:
         """The answer alone needs no longer strides, which take half the time."""
         needs_scores = self.table or self.open_ or self.places() or self.fail_if or self.strict or self.metrics != "default"

@@ -139,3 +139,8 @@ class MapOptions:
             "cameras": self.cameras is not None,
         }
         return {need for need, is_there in has.items() if is_there}
+
+
+def asks_for_pictures(metrics: str | Sequence[str], protocol: str | None) -> bool:
+    """Tell whether the user names scores that label maps do not have. That outranks a guess from flat pixels, as of a cartoon."""
+    return protocol is not None or (metrics not in ("default", "all") and not named_metrics(metrics) & MAP_METRICS["labels"].keys())

@@ -228,7 +228,7 @@ def test_only_the_metrics_asked_for_are_measured(output: Path, truth: Path, monk
 @pytest.mark.long
 def test_all_adds_the_slow_metrics(output: Path, truth: Path):
     default, everything = measure(output, target=truth), measure(output, target=truth, metrics="all")
-    assert set(everything.metrics) - set(default.metrics) == {"tof_farneback"}
+    assert set(everything.metrics) - set(default.metrics) == {"tof_farneback", "cdc", "mabd"}
 
 
 @pytest.mark.long

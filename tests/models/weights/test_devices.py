@@ -32,12 +32,13 @@ def device():
 
 @pytest.fixture
 def used(monkeypatch):
-    """The kinds of devices on which convolutions with more than a few weights have run."""
+    """The kinds of devices on which convolutions with more than a few weights have run. A head learns on the CPU by design."""
     kinds = set()
 
     def recording(convolve):
         def call(values, weight, *others, **options):
-            kinds.update([weight.device.type] if weight[0].numel() > 25 else [])
+            is_learning = weight.requires_grad and torch.is_grad_enabled()
+            kinds.update([weight.device.type] if weight[0].numel() > 25 and not is_learning else [])
             return convolve(values, weight, *others, **options)
 
         return call

@@ -223,6 +223,7 @@ def test_an_exported_project_opens_on_another_machine(client: Client, tmp_path: 
     with serving(tmp_path / "other") as address:
         other = Client(address)
         assert other.drop("my film.zip", archive).json == {"id": "my-film"}
+        assert other.send("POST", "?name=restored.zip", archive).json == {"id": "restored"}
         found = other.get("/my-film").json
         assert (found["painted"], found["layers"], found["spread"], found["frames"]) == ([2], [1], True, 6)
         assert other.get("/my-film/maps/2").content == labels(2).tobytes()

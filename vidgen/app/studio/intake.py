@@ -18,10 +18,10 @@ from vidgen.app.studio import archives
 from vidgen.app.studio.changes import are_corrected_frames, named_change
 from vidgen.app.studio.learning import change_to
 from vidgen.app.studio.loops import Loop
-from vidgen.app.studio.projects import Clip, PaintClass, Project, Projects, copy_file
+from vidgen.app.studio.projects import Clip, PaintClass, Project, Projects, check_clip_name, copy_file
 from vidgen.app.studio.recognition import shows_drive
 from vidgen.app.studio.state import Studio
-from vidgen.app.studio.uploads import Upload, received_files, without_side_files
+from vidgen.app.studio.uploads import Upload, received, received_files, without_side_files
 from vidgen.editing.stylization.keyframes import MAX_KEYS
 from vidgen.errors import CheckpointError, InputError
 from vidgen.media import images
@@ -72,6 +72,13 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         """A project from one or many files; see `received_files` for the body."""
         async with received_files(request) as uploads:
             return {"id": (await run_in_threadpool(add_dropped, studio.projects, uploads)).id}
+
+    @app.post("/api/projects")
+    async def upload(request: Request, name: str) -> dict[str, str]:
+        """A project from one file that is the whole body, as when a script restores a backup."""
+        check_clip_name(name)
+        async with received(request) as file:
+            return {"id": (await run_in_threadpool(studio.projects.add, file, name)).id}
 
     @app.post("/api/examples/{job}")
     def open_example(job: str) -> dict[str, str]:

@@ -138,6 +138,13 @@ def test_faces_that_were_labeled_by_outlines_or_an_earlier_search_are_searched_a
     assert vidgen.edit("clip.mkv", blur="faces")["labeled"]["faces"]["boxes"] == ["faces"]
 
 
+def test_other_maps_of_an_earlier_search_still_hide_without_a_new_one():
+    film([disks(20)])
+    vidgen.edit("clip.mkv", blur="balls")
+    drop_from_report("search_version")
+    assert not vidgen.edit("clip.mkv", blur="balls")["labeled"]
+
+
 def test_a_cache_that_is_older_than_its_clip_is_searched_again():
     film([disks(20)])
     vidgen.edit("clip.mkv", blur="ball")

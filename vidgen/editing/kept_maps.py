@@ -15,8 +15,9 @@ from pathlib import Path
 
 from vidgen.editing.clips import table_of
 from vidgen.errors import InputError
+from vidgen.labeling.jumps import find_jumps
 from vidgen.labeling.overpainting import BACKGROUND
-from vidgen.labeling.words import Query, class_named, names_identifier, single_names, to_hide
+from vidgen.labeling.words import Query, class_named, names_face, names_identifier, single_names, to_hide
 from vidgen.media import paths
 from vidgen.media.frames import FOLDER_FRAME_RATE, open_source
 from vidgen.media.label_reports import SEARCH_VERSION, LabelReport, are_maps_of, clip_fingerprint
@@ -74,7 +75,7 @@ class KeptMaps:
         def is_incomplete(name: str) -> bool:
             if name not in report.boxes:
                 return names_identifier(name) and any(one.get("name") == name for one in report.found)
-            return report.search_version < SEARCH_VERSION or any(to_hide(part) != part for part in single_names([name], ()))
+            return self._may_have_missed(report, name) or any(to_hide(part) != part for part in single_names([name], ()))
 
         return tuple(name for name in self.classes if not (is_hiding and is_incomplete(name)))
 
@@ -84,9 +85,19 @@ class KeptMaps:
             files = [self.main_file] if clip == self._location and self.report.is_cache else []
             for file in (*files, *itertools.takewhile(Path.exists, _cache_files(clip, query))):
                 maps = _holds(file, query) and self.matching(file, is_of_cut=clip != self._location)
-                if maps and not (query.is_obscured and LabelReport.beside(file).search_version < SEARCH_VERSION):
+                if maps and not (query.is_obscured and self._may_have_missed(LabelReport.beside(file), query.name)):
                     return maps
         return None
+
+    def _may_have_missed(self, report: LabelReport, name: str) -> bool:
+        """Whether an earlier search is known to miss such objects: heads, or anything in frames that no tracker reaches."""
+        if report.search_version >= SEARCH_VERSION:
+            return False
+        return any(map(names_face, single_names([name], ()))) or (not report.searched_jumps and self._has_jumps)
+
+    @functools.cached_property
+    def _has_jumps(self) -> bool:
+        return bool(find_jumps(self.source))
 
     def free_file(self, query: Query) -> Path:
         """Choose the file for new maps of an object, so that nothing is replaced."""

@@ -185,6 +185,12 @@ def names_identifier(name: str) -> bool:
     return query is not None and query.uses_boxes
 
 
+def names_face(name: str) -> bool:
+    """Whether the name of a class means faces or heads."""
+    query = _meaning(name)
+    return query is not None and query.identifier not in (None, PLATE)
+
+
 def to_hide(name: str) -> str:
     """The name under which to search for something that is to be hidden.
 

@@ -20,7 +20,7 @@ from vidgen.media.frames import FrameSource, open_source, sidecar_path
 from vidgen.system import durable
 
 SEARCH_VERSION = 1
-"""Rises when the search by name stops missing something. Maps of an earlier search are not trusted to hide anything."""
+"""Rises when the search by name stops missing something. Version 1 finds heads that earlier searches left sharp."""
 _MAX_REPORT_BYTES = 1 << 24
 _COPY_SECONDS = 10
 """Files that were copied together differ in age by less."""
@@ -34,6 +34,7 @@ class LabelReport(pydantic.BaseModel):
         found: the objects that were found by name.
         boxes: the classes whose masks are widened boxes.
         search_version: see `SEARCH_VERSION`.
+        searched_jumps: whether a search without a version saw the frames that do not follow from their neighbors.
         lost, overlooked: by class, the first and last frame of each range to check.
     """
 
@@ -43,6 +44,7 @@ class LabelReport(pydantic.BaseModel):
     found: list[dict[str, Any]] = []
     boxes: list[str] = []
     search_version: int = 0
+    searched_jumps: bool = False
     lost: dict[str, list[tuple[int, int]]] = {}
     overlooked: dict[str, list[tuple[int, int]]] = {}
 

@@ -176,3 +176,8 @@ def test_a_layout_trains_resumes_and_translates(files, given, run):
         result = vidgen.train(given[0], sets=SMALL, steps=steps, **options)
     assert (result["run"], result["steps"]) == (f"runs/{run}", 2)
     assert len(list(vidgen.load(result["run"]).translate(GRAY[:2]))) == 2
+
+
+def test_a_stored_plan_keeps_its_doubt_about_the_direction(tmp_path):
+    (tmp_path / "plan.json").write_text('{"format": "plan 1", "reasons": [], "warnings": [], "reminders": ["may be backward"]}')
+    assert Folder(tmp_path).read_reminders() == ["may be backward"]

@@ -219,6 +219,8 @@ def _result(driver: Driver, clips: Clips) -> dict[str, Any]:
         return result
     if checks_pairs(driver.settings):
         result["comparison"] = _compared(driver, clips)
+    for reminder in driver.folder.read_reminders():
+        log.warning("%s", reminder)
     return result
 
 

@@ -257,6 +257,13 @@ class Folder:
         except (InputError, ValueError, TypeError, KeyError, RecursionError):
             return Origin()
 
+    def read_reminders(self) -> list[str]:
+        """Return the doubts with which a stored plan began its run, and which would refuse a new one; none without a plan."""
+        try:
+            return [str(text) for text in json.loads(paths.read_bounded(self.plan, _MAX_PLAN_BYTES))["reminders"]]
+        except (InputError, ValueError, TypeError, KeyError, RecursionError):
+            return []
+
     def check_keeps(self, inputs: Iterable[Path]) -> None:
         """Check that `clear` would remove none of the files that a new run reads.
 

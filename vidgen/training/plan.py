@@ -145,9 +145,13 @@ def _resumed(
         if subject.included is not None and subject.included == earlier.origin.included:  # only vidgen changes that file
             settings = run_settings.load_run_config(earlier.file, request.changes)
         else:
-            settings = run_settings.with_values_of(
-                earlier.settings, given, {*run_settings.stated_keys(given), *earlier.origin.keys}
-            )
+            stated = {*run_settings.stated_keys(given), *earlier.origin.keys}
+            # A key that is newer than the run may have come from an included configuration that this one extends.
+            changeable = {
+                *run_settings.stated_keys(earlier.settings),
+                *(change.partition("=")[0].strip() for change in request.sets),
+            }
+            settings = run_settings.with_values_of(earlier.settings, given, stated & changeable)
         settings = settings.with_train(**{key: getattr(given.train, key) for key in LENGTH_KEYS})
     else:
         settings = _recipe(subject, request, initial).as_started(earlier.settings, earlier.file).settings(request.changes)

@@ -56,7 +56,8 @@ def test_metrics_average_the_scores_of_evaluate_over_clips() -> None:
 
     preds = PAN + torch.tensor([0, 0.2, 0, 0.1]).view(4, 1, 1, 1)
     metrics = MetricCollection({"warp_error@1": WarpingError(), "flicker_local": Flicker(), "tof": MotionError()})
-    metrics.update(preds[:1, :1], PAN[:1, :1])  # one frame has no score
+    with pytest.raises(InputError, match="at least 2 frames"):
+        metrics.update(preds[:1, :1], PAN[:1, :1])
     metrics.update(preds[:1], PAN[:1])
     metrics.update([preds[1, :3]], [PAN[1, :3]])
     for wrong in (preds[:0], preds[0], preds[:, :2], preds.index_fill(0, torch.tensor(1), torch.nan)):

@@ -186,9 +186,9 @@ def test_a_stream_has_the_frames_of_a_session_however_many_threads_make_them(foo
     monkeypatch.setattr(model, "footage", footage)
     monkeypatch.setattr(cpus, "allowed", lambda: threads)
     write_png(tmp_path / "first.png", GRAY)
-    session = model.session(maps[0].shape, work_size="input")
+    session = model.session(maps[0].shape, table=model.table, work_size="input")
     expected = [session.prime(maps[0], [GRAY]), *map(session.step, maps[1:])]
-    found = list(model.translate(maps, first_frames=tmp_path / "first.png", options=vidgen.Options(work_size="input")))
+    found = list(model.translate(maps, first_frames=tmp_path / "first.png", table=model.table, work_size="input"))
     assert np.array_equal(found, expected)
     assert (found[0] == 130).all()
     assert cv2.absdiff(found[1], cv2.resize(picture(7), (128, 96))).mean() < 6

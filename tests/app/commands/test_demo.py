@@ -32,7 +32,7 @@ def test_the_demo_films_a_clip_anew_from_one_painted_frame(tmp_path: Path, monke
     files["3.png"] = files["60.png"]
     monkeypatch.setattr(demo, "NAMES", "sky,grass,ball")
     monkeypatch.setattr(demo, "CROP", (64, 32))
-    monkeypatch.setattr(demo, "EDITS", {"car.mp4": ("moved", {"moves": ["ball:6,0"], "paints": ["ball:5,5,3"]})})
+    monkeypatch.setattr(demo, "EDITS", {"car.mp4": ("moved", {"move": ["ball:6,0"], "paint": ["ball:5,5,3"]})})
     out = tmp_path / "demo"
     functions.demo(out, minutes=0.02)
     assert "moved" in (out / "index.html").read_text()

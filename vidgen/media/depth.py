@@ -1,6 +1,6 @@
 """Reads depth maps: gray or float images, arrays, videos, CARLA's 24 bits in three channels, and the usual color maps.
 
-A file gives only numbers. Which end of them is near is told from the sky and the ground of the picture that they belong to.
+Most files give only numbers. Which end of them is near is told from the sky and the ground of the picture that they belong to.
 """
 
 from __future__ import annotations
@@ -36,6 +36,7 @@ _MAX_SKY_SPREAD = 0.1
 """Of the spread of the whole map."""
 _STEPS_PER_METER = 256
 _UNIT_CHUNK = b"tEXtComment\0depth in meters times 256, written by vidgen"
+_DISPARITY_CHUNK = b"tEXtComment\0disparity: near is bright, written by vidgen"
 _PNG_HEADER_BYTES = 33
 _OWN_COCO = b'{"info": {"description": "A generated street"'
 
@@ -43,9 +44,23 @@ _OWN_COCO = b'{"info": {"description": "A generated street"'
 def encode_kitti(depth_m: np.ndarray) -> bytes:
     """Return depth [H,W] as a PNG of KITTI that states its unit. It has 0 where the depth is 256 meters or more."""
     steps = np.rint(_STEPS_PER_METER * depth_m)
-    content = cv2.imencode(".png", np.where((steps > 0) & (steps < 2**16), steps, 0).astype(np.uint16))[1].tobytes()
-    chunk = (len(_UNIT_CHUNK) - len(b"tEXt")).to_bytes(4) + _UNIT_CHUNK + zlib.crc32(_UNIT_CHUNK).to_bytes(4)
-    return content[:_PNG_HEADER_BYTES] + chunk + content[_PNG_HEADER_BYTES:]
+    return _png_with(_UNIT_CHUNK, np.where((steps > 0) & (steps < 2**16), steps, 0).astype(np.uint16))
+
+
+def encode_disparity(disparity: np.ndarray) -> bytes:
+    """Return disparity [H,W] in 0..1 as a gray PNG that states that near is bright."""
+    return _png_with(_DISPARITY_CHUNK, np.rint(255 * disparity.clip(0, 1)).astype(np.uint8))
+
+
+def is_own_disparity(file: Path) -> bool:
+    """Tell whether a file states that near is bright, so that nothing about it needs to be guessed."""
+    return _DISPARITY_CHUNK in _beginning(file)
+
+
+def _png_with(chunk: bytes, pixels: np.ndarray) -> bytes:
+    content = cv2.imencode(".png", pixels)[1].tobytes()
+    framed = (len(chunk) - len(b"tEXt")).to_bytes(4) + chunk + zlib.crc32(chunk).to_bytes(4)
+    return content[:_PNG_HEADER_BYTES] + framed + content[_PNG_HEADER_BYTES:]
 
 
 def is_own_kitti(file: Path) -> bool:

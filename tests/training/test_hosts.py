@@ -60,7 +60,7 @@ def test_a_run_that_stops_in_time_says_so_to_a_scheduler(config: Path, tmp_path:
     with pytest.raises(Unfinished, match=r"saved after step 1 of 2; run the same command to resume") as raised:
         train(config, tmp_path / "run", steps=2, stop_after_seconds=1e-6, requeue=True)
     assert raised.value.exit_code == 75
-    assert train(config, tmp_path / "run", steps=2, requeue=True)["ended"] == "complete"
+    assert train(config, tmp_path / "run", steps=2, requeue=True)["steps"] == 2
 
 
 def test_machines_need_a_place_to_meet(config: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

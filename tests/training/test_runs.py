@@ -95,8 +95,8 @@ def test_the_same_seed_gives_the_same_bits_and_another_seed_others(config: Path,
 
 @pytest.mark.long
 def test_a_run_may_be_made_longer_and_moved_but_not_changed(quick_config: Path, tmp_path: Path) -> None:
-    train(quick_config, tmp_path / "whole", steps=8)
-    train(quick_config, tmp_path / "parts", steps=5)
+    train(quick_config, tmp_path / "whole", sets=["train.max_steps=8"])
+    train(quick_config, tmp_path / "parts", sets=["train.max_steps=5"])
     (tmp_path / "parts").rename(tmp_path / "moved")
     result = train(quick_config, tmp_path / "moved", steps=8, sets=["data.workers=0"])
     assert result["steps"] == 8
@@ -139,8 +139,27 @@ def test_a_changed_setting_is_named_alone_and_not_with_the_list_it_is_in(quick_c
 
 
 @pytest.mark.long
-def test_more_steps_than_the_schedule_has_make_its_last_stage_longer(quick_config: Path, tmp_path: Path) -> None:
-    assert train(quick_config, tmp_path / "run", steps=22)["steps"] == 22
+def test_a_new_run_fits_its_schedule_into_its_steps_and_keeps_it_when_resumed(quick_config: Path, tmp_path: Path) -> None:
+    assert train(quick_config, tmp_path / "whole", steps=7)["ended"] == "complete"
+    assert _log(tmp_path / "whole")[-1]["learning_rate"] < 2e-4, "the decay is part of the schedule"
+    train(quick_config, tmp_path / "parts", steps=7, stop_after_seconds=0.0)
+    assert train(quick_config, tmp_path / "parts")["ended"] == "complete"
+    assert _log(tmp_path / "parts") == _log(tmp_path / "whole")
+
+
+@pytest.mark.parametrize("num_steps", [9, 10, 300, 5000])
+def test_every_stage_of_a_fitted_schedule_gets_its_share_of_the_steps(num_steps: int) -> None:
+    settings = run_settings.load_run_config(Path("vid2vid/one_clip"), [])
+    whole, fitted = (run.stages(each) for each in (settings, settings.with_train(schedule_steps=num_steps)))
+    assert sum(stage.num_steps for stage in fitted) == num_steps
+    factor = num_steps / sum(stage.num_steps for stage in whole)
+    assert all(stage.num_steps >= 1 for stage in fitted)
+    assert [stage.num_steps for stage in fitted] == pytest.approx([factor * stage.num_steps for stage in whole], abs=3)
+
+
+def test_a_run_that_misses_a_stage_is_not_called_complete(quick_config: Path, tmp_path: Path) -> None:
+    ended = train(quick_config, tmp_path / "run", steps=1)["ended"]
+    assert ended == "not complete: the schedule has 20 steps, and 1 of its 2 stages did not run"
 
 
 @pytest.mark.long
@@ -374,8 +393,8 @@ def test_a_run_stopped_before_its_first_checkpoint_starts_again_the_same_and_no_
 
 @pytest.mark.long
 def test_the_folder_of_a_run_stands_for_its_configuration(quick_config: Path, tmp_path: Path) -> None:
-    train(quick_config, tmp_path / "whole", steps=6)
-    train(quick_config, tmp_path / "run", steps=3)
+    train(quick_config, tmp_path / "whole", sets=["train.max_steps=6"])
+    train(quick_config, tmp_path / "run", sets=["train.max_steps=3"])
     result = train(tmp_path / "run", resume=True, steps=6)
     assert (result["run"], result["steps"]) == (str(tmp_path / "run"), 6)
     assert _weights(tmp_path / "run") == _weights(tmp_path / "whole")
@@ -816,7 +835,7 @@ def test_a_run_that_is_to_stop_early_is_gone_on_with_by_the_same_call(quick_conf
     assert first["steps"] == 1
     assert "before its end" in first["ended"]
     second = train(quick_config, tmp_path / "run", steps=3)
-    assert (second["steps"], second["ended"]) == (3, "complete")
+    assert (second["steps"], second["ended"].partition(":")[0]) == (3, "not complete")
 
 
 @pytest.mark.long

@@ -83,7 +83,7 @@ def execute(planned: Plan, prepared: Prepared, folder: Folder, control: Control)
         card = run.model_card(settings, prepared.table, clips.size, prepared.loaded.sha256)
         if isinstance(clips, PairedClips):
             card = replace(card, working_space=clips.working_space)
-        driver = Driver(folder, settings, trainer, card, pace, limit, clips)
+        driver = Driver(folder, settings, trainer, card, pace, limit, clips, planned.settings.train.schedule_steps)
         with replacing.guarding(folder) if parallel.rank() == 0 else nullcontext():
             found = None if control.overwrite else folder.newest_checkpoint(log.warning if parallel.rank() == 0 else None)
             if found is None:
@@ -102,11 +102,19 @@ def _timed(planned: Plan, prepared: Prepared, control: Control, limit: TimeLimit
     pace = prepared.measure(limit) if limit is not None or tells_time or _needs_forecast(prepared, control) else Pace()
     if limit is not None:
         whole = run.stages(settings.with_train(max_steps=None), clips)
-        settings = run.ending_in_time(settings.with_train(stretch=settings.train.stretch * limit.stretch(pace, whole)), clips)
+        settings = run.ending_in_time(_scaled(settings, limit.stretch(pace, whole), len(whole)), clips)
         prepared = replace(prepared, settings=settings, stages=run.stages(settings, clips))
     if tells_time and parallel.rank() == 0:
         _explain_time(Forecast.of(pace, prepared.stages))
     return prepared, pace
+
+
+def _scaled(settings: RunSettings, factor: float, num_stages: int) -> RunSettings:
+    """Scale the schedule. One that was fitted to a number of steps may only become shorter."""
+    wanted = settings.train.schedule_steps
+    if wanted is None or wanted < num_stages:
+        return settings.with_train(stretch=settings.train.stretch * factor)
+    return settings.with_train(schedule_steps=max(num_stages, round(min(1.0, factor) * wanted)))
 
 
 def _needs_forecast(prepared: Prepared, control: Control) -> bool:
@@ -176,7 +184,8 @@ def _resume(driver: Driver, clips: Clips, found: Checkpoint, init: Path | None) 
         if found.progress.step < trainer.total_steps:
             log.info("resuming from step %d of %d", found.progress.step, trainer.total_steps)
         else:
-            log.info("the run is complete: %d of %d steps", found.progress.step, trainer.total_steps)
+            ended = run.ending(trainer.stages, found.progress.step, settings.train.max_steps)
+            log.info("the run is %s: %d of %d steps", ended.partition(":")[0], found.progress.step, trainer.total_steps)
 
 
 def _calibration(trainer: Trainer, clips: Clips) -> Iterator[Batch]:
@@ -213,7 +222,7 @@ def _result(driver: Driver, clips: Clips) -> dict[str, Any]:
         "steps": trainer.progress.step,
         "of_steps": trainer.total_steps,
         "minutes": round(trainer.progress.seconds / 60, 2),
-        "ended": _ending(driver.settings, trainer, driver.limit),
+        "ended": _ending(driver),
     }
     if parallel.rank() != 0:
         return result
@@ -230,10 +239,10 @@ def _compared(driver: Driver, clips: Clips) -> dict[str, Any]:
     return compare(driver.trainer, clips.held_out or clips.sequences, driver.folder.comparison, are_held_out=bool(clips.held_out))
 
 
-def _ending(settings: RunSettings, trainer: Trainer, limit: TimeLimit | None) -> str:
-    if trainer.progress.step < trainer.total_steps:
-        return run.ENDED_EARLY
-    was_shortened = limit is not None and settings.train.stretch < 1 and settings.train.max_steps is None
-    if was_shortened and trainer.total_steps < _FEW_STEPS:
+def _ending(driver: Driver) -> str:
+    settings, trainer = driver.settings.train, driver.trainer
+    ended = run.ending(trainer.stages, trainer.progress.step, settings.max_steps)
+    was_shortened = driver.limit is not None and (settings.stretch < 1 or trainer.total_steps < (driver.longest_steps or 0))
+    if ended == "complete" and was_shortened and trainer.total_steps < _FEW_STEPS:
         return "too short to learn anything; start again with more time"
-    return "complete"
+    return ended

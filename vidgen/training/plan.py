@@ -133,6 +133,8 @@ def plan(
 
 
 def _completed(settings: RunSettings, request: Request) -> RunSettings:
+    if request.steps is not None:
+        settings = settings.with_train(schedule_steps=request.steps)
     return run_settings.with_given_network(settings if request.init is None else settings.with_train(init=str(request.init)))
 
 

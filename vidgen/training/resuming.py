@@ -36,7 +36,7 @@ _FREE_TRAIN_KEYS = {
 }
 _FREE_DATA_KEYS = {"root", "validation", "cache_mb", "workers"}
 """Settings that may change when a run is resumed, without changing its result."""
-_SCHEDULE_KEYS = ("model.schedule", "train.steps_per_epoch ", "train.stretch ", "train.stretch_from")
+_SCHEDULE_KEYS = ("model.schedule", "train.steps_per_epoch ", "train.stretch ", "train.stretch_from", "train.schedule_steps")
 """Settings that may also change, as long as the finished steps fit into the new schedule."""
 
 

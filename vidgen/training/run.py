@@ -7,11 +7,12 @@ A run folder has `config.yaml` (resolved), `metrics.jsonl` (one line per step), 
 
 from __future__ import annotations
 
+import itertools
 import json
 import math
 import os
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
@@ -31,7 +32,7 @@ from vidgen.system import config, durable
 from vidgen.system.durable.inputs import InputFiles
 from vidgen.training.data.clips import Clips
 from vidgen.training.history import read_history
-from vidgen.training.loop import rescaled
+from vidgen.training.loop import rescaled, stage_of
 from vidgen.training.plan import Origin, Plan
 from vidgen.training.settings import OWN_FOLDER, SHOTS, RunSettings, load_run_config
 from vidgen.types import Stage
@@ -112,12 +113,24 @@ def stages(settings: RunSettings, clips: Clips | None = None) -> tuple[Stage, ..
     per_epoch = settings.train.steps_per_epoch or -(-num_sequences // settings.train.batch_size)
     schedule = translators.find(settings.model.kind).stages(settings.model, per_epoch)
     stretched = [replace(stage, num_steps=max(1, round(stage.num_steps * settings.train.stretch))) for stage in schedule]
+    if (settings.train.schedule_steps or 0) >= len(stretched):
+        stretched = _fitted(stretched, settings.train.schedule_steps or 0)
     for step, factor in settings.train.stretch_from:
         stretched = list(rescaled(stretched, step, factor))
     more = (settings.train.max_steps or 0) - sum(stage.num_steps for stage in stretched)
     if more > 0:
         stretched[-1] = replace(stretched[-1], num_steps=stretched[-1].num_steps + more)
     return tuple(stretched)
+
+
+def _fitted(schedule: Sequence[Stage], num_steps: int) -> list[Stage]:
+    """Scale a schedule to exactly so many steps. Each stage keeps one, and the others are shared in proportion."""
+    ends = list(itertools.accumulate((stage.num_steps for stage in schedule), initial=0))
+    shared = [round((num_steps - len(schedule)) * end / ends[-1]) for end in ends]
+    return [
+        replace(stage, num_steps=1 + stop - start)
+        for stage, (start, stop) in zip(schedule, itertools.pairwise(shared), strict=True)
+    ]
 
 
 def ending_in_time(settings: RunSettings, clips: Clips | None) -> RunSettings:
@@ -130,6 +143,19 @@ def ending_in_time(settings: RunSettings, clips: Clips | None) -> RunSettings:
 # -- the end ---------------------------------------------------------------------------------------------------------------
 
 ENDED_EARLY = "before its end, as requested; run the same command to resume"
+
+
+def ending(schedule: Sequence[Stage], step: int, max_steps: int | None) -> str:
+    """Say how far a run has got after some steps. It is complete only at the end of its last stage."""
+    num_steps = sum(stage.num_steps for stage in schedule)
+    if step >= num_steps:
+        return "complete"
+    if step < (max_steps or num_steps):
+        return ENDED_EARLY
+    num_begun = 1 + stage_of(schedule, step - 1)[0]
+    missed = f"{len(schedule) - num_begun} of its {len(schedule)} stages did not run"
+    lacking = missed if num_begun < len(schedule) else "its last stage is unfinished"
+    return f"not complete: the schedule has {num_steps} steps, and {lacking}"
 
 
 def check_is_complete(step: int, total: int) -> None:

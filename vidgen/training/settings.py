@@ -85,6 +85,8 @@ class TrainSettings(Settings):
     """Factor for the length of every stage of the schedule; a time limit sets it."""
     stretch_from: tuple[tuple[Annotated[int, Field(ge=0)], Annotated[float, Field(gt=0)]], ...] = ()
     """Steps, each with a factor for the length of the schedule after it; a time limit adds them during the run."""
+    schedule_steps: Annotated[int, Field(ge=1)] | None = None
+    """Scale the schedule to this many steps, if that leaves one for each stage; the option `steps` of a new run sets it."""
     max_steps: Annotated[int, Field(ge=1)] | None = None
     """Train this many steps: stop in the middle of the schedule, or make its last stage longer."""
     precision: Literal["auto", "fp32", "bf16"] = "auto"

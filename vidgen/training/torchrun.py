@@ -127,11 +127,12 @@ def result_in(folder: Folder, requeue: bool) -> dict[str, Any]:
     sequences = find_sequences(settings.data)
     table = find_table(settings.data, sequences)
     clips = Clips(settings.data, sequences, table, seed=settings.train.seed, size_multiple=1, flow=None)
-    total = sum(stage.num_steps for stage in run.stages(settings, clips))
+    stages = run.stages(settings, clips)
+    total = sum(stage.num_steps for stage in stages)
     total = min(total, settings.train.max_steps or total)
     found = folder.newest_checkpoint()
     step = found.progress.step if found is not None else 0
     if requeue:
         run.check_is_complete(step, total)
-    ended = "complete" if step >= total else run.ENDED_EARLY
+    ended = run.ending(stages, step, settings.train.max_steps)
     return {"run": str(folder.path), "steps": step, "of_steps": total, "ended": ended}

@@ -48,7 +48,7 @@ class Train(Compute):
     resume: bool = False
     """Continue from the latest checkpoint in the run folder."""
     steps: Count | None = None
-    """Stop after this many steps in total."""
+    """Scale the schedule of a new run to this many steps; stop a resumed run after so many in total."""
     time_limit: Duration | None = None
     """Scale the schedule of a new run to this time, such as 5m, 2h; stop a resumed run after it."""
     stop_after: Duration | None = None

@@ -38,6 +38,7 @@ data:
   width: 256
   height: 144
   max_kept_frames: 1500
+  num_held_out: 8
   enlarge: 1.25
   flip: false
 train:

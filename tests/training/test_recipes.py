@@ -9,15 +9,17 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+import vidgen
 from tests.media_clips import write_clip
 from vidgen.errors import InputError
+from vidgen.inference.options import Options
 from vidgen.media import images
 from vidgen.media.frames import open_sink
 from vidgen.media.labels import plain
 from vidgen.media.places import labels_beside, table_path
 from vidgen.models.scene.footage import Footage
 from vidgen.system.config import dump
-from vidgen.training import recipes
+from vidgen.training import preparation, recipes
 from vidgen.training.data.excerpts import excerpts, footage_of
 from vidgen.training.data.sequences import find_sequences, find_table
 from vidgen.training.recipes import choose, work_size
@@ -166,6 +168,21 @@ def test_a_clip_is_trained_without_any_setting_and_the_run_says_what_was_chosen(
     assert result["run"] == "runs/bird"
     assert "14 frames of 96x48; the model reads the label maps in bird.labels.mkv" in caplog.text
     assert "target: bird.mp4" in (tmp_path / "runs" / "bird" / "config.yaml").read_text()
+
+
+@pytest.mark.long
+def test_the_network_is_scored_on_frames_that_only_the_footage_holds(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    sets = ["train.sample_every_steps=0", "data.width=64", "data.height=32", "data.num_held_out=2"]
+    clip, learned = write_labeled(tmp_path / "clip.mkv", 16), []
+    monkeypatch.setattr(preparation, "excerpts", lambda clips, *_, **__: learned.extend(clips) or clips)
+    scores = train(clip, tmp_path / "run", steps=1, sets=sets)["network"]
+    assert [(one.first, one.num_frames) for one in learned] == [(2, 14)]
+    assert (scores["frames"], scores["held_out"], scores["steadiness"]) == (2, True, None)
+    assert scores["psnr"] < 25, "the stored footage would be far closer than one step of training"
+    translation = vidgen.load(tmp_path / "run").translate(f"{labels_beside(clip)}[0:2]")
+    assert translation.save(tmp_path / "copied.mkv")["footage_share"] > 0.99
+    alone = vidgen.load(tmp_path / "run").translate(f"{labels_beside(clip)}[0:2]", options=Options(use_footage=False))
+    assert alone.save(tmp_path / "alone.mkv")["footage_share"] == 0
 
 
 @pytest.mark.long

@@ -645,14 +645,23 @@ class Translation:
             sink = clip.result.open(single=main.single, claim=held)
             settings = [type(self).__name__, side_by_side, quality, folder is not None, bool(formats.formats), *clip.settings]
             details: dict[str, Any] = {}
+            copied = 0.0
+
+            def written(frame: Translated) -> None:
+                nonlocal copied
+                copied += frame.footage_share
+                if on_frame is not None:
+                    on_frame(frame)
 
             def record(count: int, num_resumed: int) -> None:
                 details.update(self.describe(count - num_resumed, time.monotonic() - started, side_by_side))
+                details.update({} if self.model.footage is None else {"footage_share": round(copied / max(1, count), 4)})
+                details.update({"reference_frames": True} if self.model.facts.keeps_frames else {})
                 details.update({"frames": count, "frames_resumed": num_resumed} if num_resumed else {})
                 details.update({} if annotations is None else {"annotations": str(annotations)})
                 durable.write_json(sidecar_path(path), details)
 
-            destination = Destination(place, sink, clip.stored(lay_out), folder, formats, settings, report, on_frame, record)
+            destination = Destination(place, sink, clip.stored(lay_out), folder, formats, settings, report, written, record)
             model._write(clip.inputs, self.options, destination)
         return {"output": str(path), **details}
 

@@ -6,7 +6,7 @@ import itertools
 from collections import deque
 from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import AbstractContextManager, closing, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -39,12 +39,14 @@ class Translated:
         preview: gives the condition as an image of the same size; made only when asked for.
         pts: its time in the source's units.
         duration: how long the last frame is displayed; see `Frame`.
+        footage_share: of its pixels, those that come wholly or partly from the model's stored footage.
     """
 
     pixels: np.ndarray
     preview: Callable[[], np.ndarray]
     pts: int
     duration: int | None = None
+    footage_share: float = field(default=0.0, kw_only=True)
 
 
 TranslatedT = TypeVar("TranslatedT", bound=Translated)
@@ -116,10 +118,11 @@ def session_steps(
     def finished(image: np.ndarray) -> Translated:
         frame, arrays = waiting.popleft()
         result = image if next(numbers) < len(given) else session.finish(image, arrays)
+        copied = float((result != image).any(axis=2).mean()) if session.uses_footage else 0.0
         preview = partial(show, frame, arrays, inputs.main.size, session.work_size)
         if smoother is not None:
             result = smoother(result, preview() if "labels" in arrays else to_uint8(frame.pixels))
-        return Translated(result, preview, frame.pts, frame.duration)
+        return Translated(result, preview, frame.pts, frame.duration, footage_share=copied)
 
     is_worth_a_thread = (session.uses_footage or smoother is not None) and cpus.allowed() > 1
     return [

@@ -1,11 +1,11 @@
-"""The parts that a job adds to a room below it. That room asks for them by name, and imports them only when they are needed."""
+"""The parts that a room needs from one above or beside it. It asks for them by name, and imports them only then."""
 
 from __future__ import annotations
 
 import pkgutil
 from typing import Any, Literal
 
-Name = Literal["street model", "street library", "scene file", "canvas clips", "canvases", "ground truth"]
+Name = Literal["street model", "street library", "scene file", "canvas clips", "canvases", "ground truth", "evaluate"]
 
 _HOMES: dict[Name, str] = {
     # For `inference`: what a model file becomes if it keeps photos of streets.
@@ -17,6 +17,8 @@ _HOMES: dict[Name, str] = {
     "canvas clips": "vidgen.data.canvases.clips:paint_clips",
     "canvases": "vidgen.data.canvases.photo_pairs:Canvases",
     "ground truth": "vidgen.data.rendered.truth.source:TruthSource",
+    # For `training`: the scores of a finished run.
+    "evaluate": "vidgen.evaluation:evaluate",
 }
 
 

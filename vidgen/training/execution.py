@@ -28,7 +28,7 @@ from vidgen.training.data.excerpts import footage_of
 from vidgen.training.data.paired_clips import PairedClips
 from vidgen.training.data.sequences import find_sequences
 from vidgen.training.driver import Driver
-from vidgen.training.held_out import HeldOut
+from vidgen.training.held_out import HeldOut, network_scores
 from vidgen.training.loop import Groups, Trainer, stage_of
 from vidgen.training.plan import Plan
 from vidgen.training.preparation import Prepared, checks_pairs
@@ -228,6 +228,8 @@ def _result(driver: Driver, clips: Clips) -> dict[str, Any]:
         return result
     if checks_pairs(driver.settings):
         result["comparison"] = _compared(driver, clips)
+    if driver.settings.data.num_held_out and trainer.progress.step >= trainer.total_steps:
+        result["network"] = network_scores(driver.settings.data, clips, trainer, driver.card.inputs)
     for reminder in driver.folder.read_reminders():
         log.warning("%s", reminder)
     return result

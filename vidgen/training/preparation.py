@@ -33,6 +33,7 @@ from vidgen.training.data.reference_flow import CachedFlow, FlowFiles
 from vidgen.training.data.rendered_sources import Canvases
 from vidgen.training.data.sequences import Sequence as ClipSequence
 from vidgen.training.data.sequences import find_classes, find_sequences, find_table, validation_of, with_alignment
+from vidgen.training.held_out import without_held_out
 from vidgen.training.loop import Groups, LoopSettings
 from vidgen.training.plan import Plan
 from vidgen.training.recorder import sample_batches
@@ -143,7 +144,8 @@ def prepare(planned: Plan, folder: Folder, runtime: Runtime, *, dry_run: bool, r
     torch.manual_seed(settings.train.seed)
     translator = _shapes_of(settings, loaded) if dry_run else build(settings, loaded, runtime)
     flow = _flow_engine(settings.train.flow) if translator.needs_flow else None
-    clips = _training_clips(settings, sequences, table, size, translator.size_multiple, flow, dry_run=dry_run)
+    learned = without_held_out(settings.data, sequences)
+    clips = _training_clips(settings, learned, table, size, translator.size_multiple, flow, dry_run=dry_run)
     stages = run.stages(settings, clips)
     clips.check(stages, translator.num_primer_frames)
     samples = _sample_clips(settings, clips, translator, is_new=planned.is_new, dry_run=dry_run)

@@ -76,7 +76,8 @@ def train(
             the run, and is saved with it. A resumed run keeps its schedule, and stops after this time. Reading the data counts,
             and a run whose first steps cannot fit is refused.
         stop_after_seconds: stop after this time, even in the middle of the schedule; the same call resumes the run.
-        steps: total number of steps, which may be fewer or more than in the schedule; overrides `train.max_steps`.
+        steps: scale the schedule of a new run to this many steps. A resumed run keeps its schedule: it stops after so many steps in
+            total, or makes its last stage longer.
         devices: number of processes on each machine.
         hosts, rendezvous: number of machines that train together, each with the same call, and the HOST:PORT where they meet.
         restarts: how often all processes are restarted from the last checkpoint if one fails.
@@ -88,7 +89,7 @@ def train(
 
     Returns:
         run folder, steps done and planned, minutes, and how it ended; or the estimate of a dry run. For paired video, "comparison"
-        has the PSNR of inputs and results.
+        has the PSNR of inputs and results. For clips, "network" has the scores of the network without stored frames.
 
     Raises:
         ConfigError, InputError, CheckpointError, OutputError, TrainingError, Terminated, Unfinished: see each.

@@ -12,6 +12,7 @@ from vidgen.system.platforms import quoted
 from vidgen.system.progress import duration
 
 _MAX_RUNS = 10
+_ONE_PERCENT = 0.01
 _DOUBTS = {"lost": "probably lost or out of view", "overlooked": "not found on every person or vehicle"}
 
 
@@ -22,7 +23,19 @@ def written_video(result: Mapping[str, Any]) -> str | None:
     height, width = result["size"] if isinstance(result.get("size"), list) else (None, None)
     size = f" of {width}x{height}" if height else f" of {result['size']}" if "size" in result else ""
     seconds = f", made in {duration(result['seconds'])}" if "seconds" in result else ""
-    return f"{printable(result['output'])}\n{result['frames']} frame{'s' if result['frames'] != 1 else ''}{size}{seconds}"
+    frames = f"{result['frames']} frame{'s' if result['frames'] != 1 else ''}{size}{seconds}"
+    return "\n".join([printable(result["output"]), frames, *_copied(result)])
+
+
+def _copied(result: Mapping[str, Any]) -> list[str]:
+    """Say what a result owes to the real frames in its model."""
+    lines = []
+    if share := result.get("footage_share"):
+        percent = f"{100 * share:.0f}" if share >= _ONE_PERCENT else "less than 1"
+        lines.append(f"{percent} % of the pixels are copied from the model's stored footage; --no-footage leaves that out")
+    if result.get("reference_frames"):
+        lines.append("the network takes texture from real frames that the model stores; 'vidgen models slim' removes them")
+    return lines
 
 
 def labels(result: Mapping[str, Any]) -> str | None:
@@ -68,7 +81,17 @@ def run(result: Mapping[str, Any]) -> str | None:
     folder = quoted(Path(result["run"]))
     steps = f"{result['steps']} of {result['of_steps']} steps in {duration(60 * result['minutes'])}; {result['ended']}"
     compared = _comparison(result["comparison"]) if "comparison" in result else []
-    return "\n".join([printable(result["run"]), steps, *compared, f"use it: vidgen translate {folder} INPUT"])
+    scored = [_network_scores(result["network"])] if "network" in result else []
+    return "\n".join([printable(result["run"]), steps, *compared, *scored, f"use it: vidgen translate {folder} INPUT"])
+
+
+def _network_scores(scores: Mapping[str, Any]) -> str:
+    """Say how well a model of clips draws without its stored frames."""
+    frames = f"{scores['frames']} {'held-out' if scores['held_out'] else 'training'} frames"
+    line = f"on {frames}, the network alone has a PSNR of {scores['psnr']:.1f} dB"
+    if None not in (scores["steadiness"], scores["real_steadiness"]):
+        line += f" and a steadiness of {scores['steadiness']:.0f} (the real frames have {scores['real_steadiness']:.0f})"
+    return line if scores["held_out"] else f"{line}; the clip is too short to hold any out, so new frames will score less"
 
 
 def _comparison(scores: Mapping[str, Any]) -> list[str]:

@@ -16,6 +16,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from typing import TYPE_CHECKING, Any, Generic, Literal, Protocol, Self, TypeVar
 
 from torch import Tensor, nn
@@ -126,6 +127,10 @@ class Translator(nn.Module, ABC, Generic[CarryT]):
         return 1
 
     # -- use ------------------------------------------------------------------------------------------------------------
+
+    def without_frames(self) -> AbstractContextManager[None]:
+        """Return a context in which it draws with its network alone, even if it `keeps_frames`."""
+        return nullcontext()
 
     @abstractmethod
     def translate(self, condition: Condition, carry: CarryT | None = None) -> tuple[Output, CarryT | None]:

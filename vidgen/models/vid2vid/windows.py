@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 
 import torch
@@ -119,6 +120,14 @@ class WindowModel(Vid2Vid):
     @property
     def keeps_frames(self) -> bool:
         return self.references is not None and len(self.references.pictures) > 0  # it has none until it is trained
+
+    @contextmanager
+    def without_frames(self) -> Iterator[None]:
+        references, self.references = self.references, None
+        try:
+            yield
+        finally:
+            self.references = references
 
     def _with_references(self, inputs: FrameInputs) -> FrameInputs:
         """Begin a video as if the most similar real frame came before it, and mark the classes that stand still."""

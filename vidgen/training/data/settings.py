@@ -153,6 +153,9 @@ class DataSettings(Settings):
     held_out: str | None = None
     """The part of every sequence excluded from training, such as 70:80. At every checkpoint the feature distance
     between generated and real frames is logged, and the best weights are saved as best.safetensors."""
+    num_held_out: Annotated[int, Field(ge=0)] = 0
+    """Without held_out: the network does not learn from this many first frames of up to four clips that are at least eight times as
+    long, and is scored on them when the run ends. Stored footage includes them."""
     held_out_network: FeatureNetwork = Field(default_factory=default_network)
     """The network of that distance; resnet18 by default."""
     width: Annotated[int, Field(ge=8)] | None = None

@@ -47,6 +47,7 @@ class Browser:
         requests: addresses that the page asked for since it was opened, but for itself.
         complaints: what it wrote to the console as a warning or an error, and exceptions nobody caught.
         dialogs: kinds of the dialogs that it opened, such as "beforeunload"; all are accepted.
+        typed: what is typed into those that ask for a text.
     """
 
     def __init__(self, folder: Path, options: Sequence[str] = ()) -> None:
@@ -76,6 +77,7 @@ class Browser:
         self.requests: list[str] = []
         self.complaints: list[str] = []
         self.dialogs: list[str] = []
+        self.typed = ""
         target = self.call("Target.createTarget", url="about:blank")["targetId"]
         self._session = self.call("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
         for domain in ("Page", "Runtime", "Network", "Log"):
@@ -126,7 +128,7 @@ class Browser:
             self._num_documents += 1
         elif kind == "Page.javascriptDialogOpening":
             self.dialogs.append(details["type"])
-            self._send("Page.handleJavaScriptDialog", {"accept": True})
+            self._send("Page.handleJavaScriptDialog", {"accept": True, "promptText": self.typed})
         elif kind == "Runtime.exceptionThrown":
             self.complaints.append(str(details["exceptionDetails"]))
         elif kind == "Log.entryAdded" and details["entry"]["level"] in ("warning", "error"):

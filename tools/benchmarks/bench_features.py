@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import argparse
 import os
+import tempfile
 import time
 from collections.abc import Sequence
 from pathlib import Path
@@ -90,7 +91,8 @@ def keyframes(data: Path, out: Path) -> tuple[str, float]:
     source, frames = open_source(data / IMAGES), read(data / IMAGES, HELD_OUT)
     keys = {PAINTED: painted(source.read(PAINTED, PAINTED + 1)[0].pixels)}
     began = time.process_time()
-    with learned_look(source, keys, steps=KEYFRAME_STEPS, seed=0, threads=1) as look:
+    with tempfile.TemporaryDirectory() as folder:
+        look = learned_look(source, keys, Path(folder), steps=KEYFRAME_STEPS, seed=0, threads=1)
         seconds = time.process_time() - began
         results = translated(look, data / IMAGES)
     return judged(results, [painted(frame) for frame in frames], out), seconds

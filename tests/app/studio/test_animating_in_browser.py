@@ -1,5 +1,6 @@
 """Steering the loop of a photo, in a real browser."""
 
+import cv2
 import numpy as np
 import pytest
 
@@ -67,17 +68,48 @@ def test_painted_sway_its_strength_and_snow_are_saved(user, lantern):
     assert np.ptp(frames[:, :, :60, 0], axis=0).max() > 60
 
 
-def test_painted_depth_is_shown_and_moves_the_camera(user, lantern, monkeypatch):
+def test_the_ordinary_depth_brush_shows_and_is_undone_after_a_look_at_the_move(user, lantern, monkeypatch):
     monkeypatch.setattr(PhotoContents, "disparity", np.full(LANTERN.shape, 0.3, np.float32))
     user.click("nav [data-mode=depth]")
     user.sees("!compare.hidden", "depth")
-    before = sum(shown(user.page, 0.2, 0.5))
-    user.click("#palette button")
+    before = shown(user.page, 0.2, 0.5)
     draw(user.page, (0.2, 0.1), (0.2, 0.9))
-    until(lambda: sum(shown(user.page, 0.2, 0.5)) > sum(shown(user.page, 0.9, 0.5)) + 150 > before)
-    user.looks("photo-depth")
+    until(lambda: shown(user.page, 0.2, 0.5)[0] > before[0] + 45)
     user.click("#to-animate")
     user.sees("found.textContent.includes('camera')", "animate")
+    user.click("nav [data-mode=depth]")
+    user.sees("!compare.hidden", "depth")
+    user.click("#undo")
+    until(lambda: shown(user.page, 0.2, 0.5) == before)
+    assert not list(user.projects.glob("photo/depth/*"))
+
+
+def test_a_part_that_is_painted_nearer_moves_as_near_things_do(user, tmp_path, monkeypatch):
+    """The paint puts the far half of the ground before the near half, as a map of distances would."""
+    rows = np.linspace(0, 1, 160, dtype=np.float32)[:, None] * np.ones(240, np.float32)
+    monkeypatch.setattr(PhotoContents, "regions", np.zeros(rows.shape, np.uint8))
+    monkeypatch.setattr(PhotoContents, "disparity", 0.4 * rows)
+    monkeypatch.setattr(PhotoContents, "probability", lambda _, *names: np.float32(rows > -1) * ("sky" not in names))
+    images.write_png(
+        tmp_path / "photo.png", cv2.resize(np.random.default_rng(0).integers(0, 255, (40, 60, 3), np.uint8), (240, 160))
+    )
+    user.drop(tmp_path / "photo.png")
+    user.click("#path [value=push]")
+    user.click("nav [data-mode=depth]")
+    user.sees("!compare.hidden", "depth")
+    user.click("#palette button")
+    user.click("[data-tool=polygon]")
+    for corner in ((0.01, 0.01), (0.99, 0.01), (0.99, 0.45), (0.01, 0.45)):
+        user.click("#canvas", *corner)
+    user.page.press("Enter")
+    user.click("#to-animate")
+    user.sees("gifs.children.length", "animate")
+    user.click("#gifs button")
+    for frames in (user.downloaded("photo-240.gif"), user.save("photo-001.mp4")):  # of the preview, and of the command
+        first, later = (cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in (frames[0], frames[len(frames) // 2]))
+        across = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM).calc(first, later, None)[..., 0]
+        growth = np.median(across[:, 150:210], axis=1) - np.median(across[:, 30:90], axis=1)
+        assert growth[20:55].mean() > max(1, 1.5 * growth[95:140].mean())
 
 
 def test_a_complaint_names_no_parameter(user, lantern):

@@ -318,7 +318,7 @@ def test_the_command_of_a_street_makes_it(client: Client, folder: Path) -> None:
     assert (reel["frames"], reel["before"]) == (3, "clip")
     with zipfile.ZipFile(folder / name / "films" / reel["companions"][0]) as archive:
         assert archive.read("labels/00002.png") == Path("annotations/labels/00002.png").read_bytes()
-    assert "holds label maps" in client.send("POST", f"/{name}/checks", {"videos": ["clip"]}).json["error"]
+    assert "drop the footage of these maps" in client.send("POST", f"/{name}/checks", {"videos": ["clip"]}).json["error"]
     finish(client, name, f"deflicker?video={reel['id']}", {})
     checks = client.get(f"/{name}/checks").json["videos"]
     assert [shlex.split(check["command"])[-2:] for check in checks] == [["--source", f"{folder / name / 'clip.mkv'}[0:3]"]] * 2
@@ -348,15 +348,15 @@ def test_the_commands_of_a_ranking_and_of_a_fix_give_the_same(client: Client, fo
     name = dropped(client, clips)["id"]
     finish(client, name, "checks", {"videos": ["video-1", "video-2"]})
     checks = client.get(f"/{name}/checks").json
-    assert main([*shlex.split(checks["ranking"]["command"])[1:], "--json"]) == 0
+    assert main([*shlex.split(checks["rankings"]["pictures"]["command"])[1:], "--json"]) == 0
     printed = json.loads(capsys.readouterr().out)
-    assert printed["conclusion"] == checks["ranking"]["conclusion"]
+    assert printed["conclusion"] == checks["rankings"]["pictures"]["conclusion"]
     assert [video["steadiness"] for video in printed["videos"].values()] == [video["steadiness"] for video in checks["videos"]]
     stored = folder / name / "video-1.scores.json"
     stored.write_text(stored.read_text().replace('"formulas"', '"unknown"'))  # as an earlier version wrote it
-    assert "cannot be ranked" in client.get(f"/{name}/checks").json["ranking"]["conclusion"]
+    assert client.get(f"/{name}/checks").json["outdated"] == ["video-1"]
     assert_command_makes(finish(client, name, "deflicker?video=video-2")["reels"][-1], folder / name)
-    assert "cannot be ranked" not in client.get(f"/{name}/checks").json["ranking"]["conclusion"]
+    assert client.get(f"/{name}/checks").json["outdated"] == []
     scores = {video["id"]: video["steadiness"] for video in client.get(f"/{name}/checks").json["videos"]}
     assert scores["001"] > scores["video-2"] + 10
 

@@ -109,7 +109,7 @@ def chromium(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Browser]:
 
 @pytest.fixture
 def user(chromium: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[User]:
-    monkeypatch.setattr("tests.chromium.TIMEOUT_SECONDS", 300)
+    monkeypatch.setattr("tests.chromium.TIMEOUT_SECONDS", 50)
     found = User(chromium, tmp_path)
     chromium.complaints.clear()
     chromium.dialogs.clear()
@@ -334,7 +334,7 @@ def test_wrong_files_are_named_and_markup_stays_text(user: User, tmp_path: Path)
     assert "owlvit-base-patch32 is not on this machine" in user.complaint()
     user.click("#home")
     user.sees("projects.children.length", "start")
-    assert (user.text("#projects"), user.page.dialogs) == (name, [])
+    assert (user.text("#projects strong"), user.page.dialogs) == (name, [])
     user.click("#projects .delete")
     user.sees("!projects.children.length", "start")
     assert not list(user.projects.iterdir())

@@ -99,6 +99,20 @@ def test_a_stopped_training_of_a_pair_is_continued(client, folder, monkeypatch):
     assert not list((folder / name).rglob("checkpoints"))
 
 
+@pytest.mark.long
+def test_a_stopped_training_of_frames_is_continued_even_after_another_result(client, folder):
+    project = dropped(client, {"shot.mkv": clip("shot.mkv", FRAMES[:4]), "2.png": graded(2)})
+    name, films = project["id"], folder / project["id"] / "films"
+    client.send("POST", f"/{name}/change/learn", {})
+    until(lambda: client.get(f"/{name}/job").json["progress"].get("done", 0) > 0 and list(films.glob(".*/**/config.yaml")))
+    client.send("POST", f"/{name}/stop", {})
+    until(lambda: client.get(f"/{name}/job").json["state"] == "stopped")
+    assert change_of(client, project)["is_stopped"]
+    write_clip(films / "001.mp4", FRAMES[:2])
+    assert any("resuming from step" in line for line in finish(client, name, "change/learn", {"minutes": 0.02})["job"]["lines"])
+    assert (change_of(client, project)["is_stopped"], list((folder / name).rglob("checkpoints"))) == (False, [])
+
+
 def test_a_stored_change_opens_even_if_its_corrected_clip_was_deleted(client, folder):
     project = dropped(client, {"shot.mkv": clip("shot.mkv")})
     Projects(folder).get(project["id"]).update(further=["1/graded.mkv"])

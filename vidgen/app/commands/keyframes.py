@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import Annotated, Any, Literal
@@ -17,6 +16,7 @@ from vidgen.editing.stylization import correction
 from vidgen.editing.stylization.keyframes import Keys, checked_cuts, read_keys
 from vidgen.editing.stylization.look import NUM_STEPS, averaged_over_shifts, learned_look
 from vidgen.editing.stylization.propagation import propagated
+from vidgen.editing.stylization.unfinished import training_folder
 from vidgen.errors import ConfigError, printable
 from vidgen.media.frames import FrameSource, files_read, output_place, write_edited
 from vidgen.media.places import look_path
@@ -105,7 +105,8 @@ class Keyframes(FootageTask, Compute):
         keys = read_keys(self.styled, source, at=self.at)
         cuts, look = checked_cuts(source, keys), look_path(self.output)
         is_correction = self.method == "correction" or (self.method == "auto" and correction.keeps_detail(source, keys))
-        with (self._corrected if is_correction else self._painted)(source, keys, cuts) as (model, frames):
+        with training_folder(self.output, source, keys, is_correction, self.steps, self.seed) as folder:
+            model, frames = (self._corrected if is_correction else self._painted)(source, keys, cuts, folder)
             frames = progress.follow(frames, f"painting {source.name}", source.count())
             with durable.together():
                 write_edited(source, frames, self.output, self.request(), is_repainted=True, claim=claim)
@@ -121,23 +122,21 @@ class Keyframes(FootageTask, Compute):
             "seconds": round(time.monotonic() - started, 1),
         }
 
-    @contextmanager
-    def _painted(self, source: FrameSource, keys: Keys, cuts: Sequence[int]) -> Iterator[tuple[Path, Iterator[np.ndarray]]]:
+    def _painted(self, source: FrameSource, keys: Keys, cuts: Sequence[int], folder: Path) -> tuple[Path, Iterator[np.ndarray]]:
         """Learn a look, and give its model file and the frames with the moved strokes."""
         from vidgen.app.commands.inputs import load_model
 
-        with learned_look(source, keys, steps=self.steps or NUM_STEPS, **self._training) as model:
-            draw = averaged_over_shifts(load_model(model, self).session(source.size).step)
-            yield model, propagated(source, keys, draw, cuts)
+        model = learned_look(source, keys, folder, steps=self.steps or NUM_STEPS, **self._training)
+        draw = averaged_over_shifts(load_model(model, self).session(source.size).step)
+        return model, propagated(source, keys, draw, cuts)
 
-    @contextmanager
-    def _corrected(self, source: FrameSource, keys: Keys, cuts: Sequence[int]) -> Iterator[tuple[Path, Iterator[np.ndarray]]]:
+    def _corrected(self, source: FrameSource, keys: Keys, cuts: Sequence[int], folder: Path) -> tuple[Path, Iterator[np.ndarray]]:
         """Learn a correction, and give its model file and the corrected frames."""
         from vidgen.app.commands.inputs import load_model
 
         clip = correction.CorrectedClip(source, keys, cuts, load=lambda model: load_model(model, self))
-        with clip.learned(steps=self.steps or correction.NUM_STEPS, **self._training) as model:
-            yield model, clip.frames(model)
+        model = clip.learned(folder, steps=self.steps or correction.NUM_STEPS, **self._training)
+        return model, clip.frames(model)
 
     @property
     def _training(self) -> dict[str, Any]:

@@ -44,12 +44,16 @@ class Studio(Task):
     """Stop after this time, such as 90s, 5m."""
     render: Annotated[Path | None, Option("PATH", reads=False)] = None
     """Do not open the page: write the edited video of the project whose folder is CLIP."""
+    allow_loss: bool = False
+    """Accept a rendered video that lacks something of its clip, such as closed captions or a track."""
     threads: Threads = None
 
     def unused(self) -> Unused:
         """What belongs to the web page."""
         if self.render is not None:
             yield "with `render`", ("folder", "port", "host", "no_browser", "time_limit")
+        else:
+            yield "without `render`", ("allow_loss",)
 
     def check(self) -> None:
         """Check that the clip is valid."""
@@ -79,7 +83,7 @@ class Studio(Task):
         if self.render is not None and self.clip is not None:
             from vidgen.app.studio.production import render_project
 
-            render_project(self.clip, self.render, threads=self.threads)
+            render_project(self.clip, self.render, threads=self.threads, allow_loss=self.allow_loss)
             return {"output": str(self.render)}
         from vidgen.app.commands.animate import Animate
         from vidgen.app.commands.drive import GenerateDrive

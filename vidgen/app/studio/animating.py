@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import re
+import tempfile
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -24,7 +25,6 @@ from vidgen.animation.cinemagraph.rendering import FRAME_RATE, NUM_FRAMES, LoopR
 from vidgen.animation.cinemagraph.steering import (
     NothingFoundError,
     Steering,
-    given_disparity,
     largest_side,
     steered_motion,
     steered_regions,
@@ -44,8 +44,9 @@ from vidgen.app.studio.results import Word, decimal, new_result, option
 from vidgen.app.studio.state import Studio
 from vidgen.errors import ConfigError, InputError
 from vidgen.media import images
+from vidgen.media.depth import encode_disparity
 from vidgen.media.imaging.weather import FALLING, Weather
-from vidgen.system import progress
+from vidgen.system import durable, progress
 
 _PREVIEW_SIDE, _PREVIEW_STEP = 640, 2
 """Pixels of the longer side, and frames of the loop for each one shown: a preview should take about a second."""
@@ -99,7 +100,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
             photo, contents = plan.photo.small, plan.photo.contents
             with plan.photo.lock, _in_plain_words():
                 estimate, painted = estimated_disparity(contents), plan.painted_depth()
-                disparity = estimate if painted is None else given_disparity(painted, contents)
+            disparity = estimate if painted is None else painted
             still = Draft(photo.size, FRAME_RATE, 1)
             still.add(depth_picture(np.zeros(photo.size, np.float32) if disparity is None else disparity, photo.pixels))
             return {"depth": studio.drafts.keep(still).describe(), "is_estimated": estimate is not None}
@@ -134,9 +135,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
                 new_result(project, job, "loop", before="clip" if loop.aspect is None else None) as (out, record),
             ):
                 plan = _Plan(project, _photo(clip, largest_side(clip.size)), loop)
-                command = ["animate", clip.path, "--loop", *plan.options(out), "-o"]
-                record(command)
-                job.call([*command, out])
+                job.call([*record(["animate", clip.path, "--loop", *plan.options(out), "-o"]), out])
 
         return studio.jobs.start(project.id, "film", work)
 
@@ -184,11 +183,11 @@ class _Plan:
     def motion(self) -> PhotoMotion:
         """Raises `NothingFoundError` if nothing moves."""
         loop, photo = self.loop, self.photo
-        with photo.lock, _in_plain_words():
-            mask = self._mask()
+        with photo.lock, _in_plain_words(), tempfile.TemporaryDirectory() as folder:
+            mask, depth = self._mask(), self._depth_file(Path(folder, "depth.png"))
             pointers = loop.pointers if mask is None else ()
             steering = Steering(
-                mask=mask, arrows=self._arrows(), pointers=pointers, camera=loop.camera, depth=self._depth(), strengths=loop.factors
+                mask=mask, arrows=self._arrows(), pointers=pointers, camera=loop.camera, depth=depth, strengths=loop.factors
             )
             return steered_motion(
                 photo.original, photo.small, steering, loop.strength, photo.contents, may_stand=bool(loop.weather)
@@ -240,9 +239,12 @@ class _Plan:
         with self.photo.lock:
             return corrected_depth(self.photo.contents, read_map(strokes, self.photo.small.size))
 
-    def _depth(self) -> np.ndarray | None:
-        """The painted depth, if the camera can use it."""
-        return None if self.loop.camera in ("none", "drive") else self.painted_depth()
+    def _depth_file(self, path: Path) -> Path | None:
+        """Write the painted depth if the camera can use it. The file says which end is near, whatever the strokes suggest."""
+        if self.loop.camera in ("none", "drive") or (disparity := self.painted_depth()) is None:
+            return None
+        durable.write_bytes(path, encode_disparity(disparity))
+        return path
 
     def options(self, out: Path) -> list[Word]:
         """Those of `vidgen animate`. A mask and a depth map are written beside the video, if there are any."""
@@ -256,9 +258,8 @@ class _Plan:
             options += [("click", f"{click.movement}:{click.x},{click.y}") for click in loop.clicks]
         changed: dict[str, object] = {}
         if loop.like is None:
-            if (depth := self._depth()) is not None:
-                images.write_png(depth_path := out.with_suffix(".depth.png"), depth)
-                options.append(("depth", depth_path))
+            if (depth := self._depth_file(out.with_suffix(".depth.png"))) is not None:
+                options.append(("depth", depth))
             options += [("arrow", "{},{}:{},{}".format(*map(decimal, arrow))) for arrow in self._arrows()]
             options += [("motion-of", f"{name}:{decimal(factor)}") for name, factor in loop.factors.items()]
             changed = {"camera": loop.camera != "auto" and loop.camera, "strength": loop.strength != 1 and decimal(loop.strength)}

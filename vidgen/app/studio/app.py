@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import mimetypes
+import secrets
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from importlib import resources
@@ -34,7 +35,8 @@ from vidgen.app.studio import (
 )
 from vidgen.app.studio.edits import Arrows, Edits
 from vidgen.app.studio.loops import Loop
-from vidgen.app.studio.projects import MAX_CLASSES, PaintClass, canvas_size, describe_failure, version_of
+from vidgen.app.studio.messages import describe_failure, describe_invalid
+from vidgen.app.studio.projects import MAX_CLASSES, PaintClass, canvas_size, version_of
 from vidgen.app.studio.state import INCLUDED, Studio
 from vidgen.errors import InputError, OutputError, VidgenError
 from vidgen.system.tasks import Task, command_of
@@ -46,6 +48,14 @@ class ClassesBody(BaseModel):
     model_config = ConfigDict(extra="forbid")
 
     classes: list[PaintClass] = Field(min_length=1, max_length=MAX_CLASSES)
+
+
+class NameBody(BaseModel):
+    """The name of a project. Its folder keeps the first one, since the commands of its results name that."""
+
+    model_config = ConfigDict(extra="forbid", str_strip_whitespace=True)
+
+    name: str = Field(min_length=1, max_length=200)
 
 
 def create_app(
@@ -84,10 +94,7 @@ def create_app(
 
     @app.exception_handler(RequestValidationError)
     async def refuse_body(_: Request, error: RequestValidationError) -> JSONResponse:
-        first = error.errors()[0]
-        place = ".".join(str(part) for part in first["loc"][1:])
-        reason = first["msg"].removeprefix("Value error, ")
-        return JSONResponse({"error": f"{place}: {reason}" if place else reason}, 400)
+        return JSONResponse({"error": describe_invalid(error.errors()[0])}, 400)
 
     @app.exception_handler(ClientDisconnect)
     async def end_quietly(*_: object) -> JSONResponse:
@@ -98,6 +105,13 @@ def create_app(
     @app.get("/")
     def index() -> FileResponse:
         return FileResponse(page / "index.html")
+
+    session = secrets.token_hex(8)
+
+    @app.get("/api/session")
+    def read_session() -> str:
+        """Changes with each start, so that an open page can tell that its drafts are gone."""
+        return session
 
     @app.get("/api/progress")
     def progress() -> dict[str, Any]:
@@ -128,7 +142,8 @@ def _add_projects(app: FastAPI, studio: Studio) -> None:
                 job = studio.jobs.get(project.id)
                 is_busy = job is not None and job.state == "running"
                 version = version_of(project.clip or project.folder)
-                found.append({"id": project.id, "name": project.details().name, "busy": is_busy, "version": version})
+                name, changed = project.details().name, project.changed()
+                found.append({"id": project.id, "name": name, "changed": changed, "busy": is_busy, "version": version})
             except InputError as error:
                 found.append({"id": project.id, "name": project.id, "error": str(error)})
         return found
@@ -168,6 +183,11 @@ def _add_projects(app: FastAPI, studio: Studio) -> None:
         job = studio.jobs.get(studio.projects.get(name).id)
         return None if job is None else job.describe()
 
+    @app.put("/api/projects/{name}/name")
+    def rename(name: str, body: NameBody) -> dict[str, Any]:
+        studio.projects.get(name).update(name=body.name)
+        return {}
+
     @app.put("/api/projects/{name}/classes")
     def set_classes(name: str, body: ClassesBody) -> dict[str, Any]:
         project = studio.projects.get(name)
@@ -184,4 +204,5 @@ def _add_projects(app: FastAPI, studio: Studio) -> None:
         project = studio.projects.get(name)
         studio.jobs.check_idle(project.id)
         studio.projects.delete(project)
+        studio.jobs.forget(project.id)
         return {}

@@ -53,6 +53,7 @@ class Change(Document):
         source, target: the reels of the original and of the corrected clip.
         frames: instead of a target, the id of the corrected frames among the project's files.
         is_guessed: whether nothing says which of two videos is the original.
+        learned, learned_backward: the latest model from the source to the target, and that of the other direction.
     """
 
     source: str | None = None
@@ -60,6 +61,7 @@ class Change(Document):
     frames: str | None = Field(default=None, max_length=200)
     is_guessed: bool = False
     learned: Learned | None = None
+    learned_backward: Learned | None = None
 
     @classmethod
     def of(cls, project: Project) -> Change:
@@ -69,6 +71,10 @@ class Change(Document):
         if len(project.details().videos) == 2:
             return cls(source="video-1", target="video-2", is_guessed=True)
         return cls()
+
+    def swapped(self) -> Change:
+        """Return the change in the other direction."""
+        return Change(source=self.target, target=self.source, learned=self.learned_backward, learned_backward=self.learned)
 
     def save(self, project: Project) -> None:
         """Write `change.json`."""

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
+import tempfile
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -11,24 +12,25 @@ from fastapi import FastAPI, Response
 from pydantic import Field, NonNegativeInt
 
 from vidgen.app.pages.findings import cut_out, drift_plot, whole_view
+from vidgen.app.pages.report import ScoredVideo, write_report
 from vidgen.app.pages.templates import JPEG_QUALITY
 from vidgen.app.studio.edits import Document
 from vidgen.app.studio.jobs import Job
-from vidgen.app.studio.projects import Project
-from vidgen.app.studio.reels import Reel, find_reel, reels_of
-from vidgen.app.studio.results import option, run_command, shell_line, suffix_for
+from vidgen.app.studio.projects import Clip, as_displayed
+from vidgen.app.studio.rankings import Checks, main_score, report_path
+from vidgen.app.studio.recognition import VideoKind
+from vidgen.app.studio.reels import add_clip, find_reel
+from vidgen.app.studio.results import run_command, suffix_for
 from vidgen.app.studio.state import Studio
 from vidgen.errors import InputError
-from vidgen.evaluation import answer, evaluate
+from vidgen.evaluation import answer
 from vidgen.evaluation.kinds import DRIFT
-from vidgen.evaluation.ranking import VideoRanking
-from vidgen.evaluation.report import FORMULAS, Crop, Finding, Report, read_reports
+from vidgen.evaluation.ranking import points
+from vidgen.evaluation.report import Crop, Finding, Report, scores_csv
 from vidgen.evaluation.sentences import caveats, sentence
 from vidgen.media.images import encode_jpeg
-from vidgen.system import progress
 
-_STRIDES = (1,)
-"""Steadiness and findings need no longer ones."""
+_PLOT_INCHES = (3.2, 1.6)
 
 
 class Videos(Document):
@@ -40,20 +42,47 @@ class Videos(Document):
 def add_routes(app: FastAPI, studio: Studio) -> None:
     """Add them."""
 
+    def clip(name: str, video: str) -> Clip:
+        reel = find_reel(studio.projects.get(name), video)
+        return studio.clip(reel.path, reel.kind, reader="thumbnails")
+
+    def ranked(name: str, kind: VideoKind) -> tuple[Checks, dict[str, Report]]:
+        checks = Checks.of(studio.projects.get(name))
+        if not (reports := checks.ranked(kind)):
+            raise InputError("check a video first")
+        return checks, reports
+
     @app.get("/api/projects/{name}/checks")
     def list_checks(name: str) -> dict[str, Any]:
-        """The videos that were checked, the steadiest first; with several, a sentence that compares them, and its command."""
-        project = studio.projects.get(name)
-        reels = reels_of(project)
-        reports = VideoRanking.of({reel: report for reel in reels if (report := _stored(project, reel)) is not None}).reports
-        videos = [{"id": reel, **_described(report, reels[reel], _label_maps(reels, reel))} for reel, report in reports.items()]
-        if len(reports) < 2:
-            return {"videos": videos, "ranking": None}
-        titles = [reels[reel].title for reel in reports]
-        titles = [title if titles.count(title) == 1 else reels[reel].path.name for title, reel in zip(titles, reports, strict=True)]
-        conclusion = VideoRanking(dict(zip(titles, reports.values(), strict=True))).conclusion()
-        command = shell_line(["evaluate", *(reels[reel].path for reel in reports)])
-        return {"videos": videos, "ranking": {"conclusion": conclusion, "command": command}}
+        """The `videos` that were checked, the best of each kind first, and the `rankings` by kind; what all `reels` hold."""
+        checks = Checks.of(studio.projects.get(name))
+        videos, rankings = [], {}
+        for kind in dict.fromkeys(checks.subjects[reel].kind for reel in checks.reports):
+            reports = checks.ranked(kind)
+            videos += [{"id": reel, "command": checks.command([reel]), **_described(report)} for reel, report in reports.items()]
+            if len(reports) > 1:
+                rankings[kind] = {"conclusion": checks.conclusion(reports), "command": checks.command(reports)}
+        reels = {reel: {"kind": subject.kind, "lacks": subject.lacks} for reel, subject in checks.subjects.items()}
+        return {"videos": videos, "rankings": rankings, "reels": reels, "outdated": checks.outdated()}
+
+    @app.get("/api/projects/{name}/scores.csv")
+    def read_table(name: str, kind: VideoKind) -> Response:
+        """The ranking, as `vidgen evaluate --csv` writes it."""
+        checks, reports = ranked(name, kind)
+        return Response(
+            scores_csv(dict(zip(checks.titles(reports).values(), reports.values(), strict=True))), media_type="text/csv"
+        )
+
+    @app.get("/api/projects/{name}/report.html")
+    def read_report(name: str, kind: VideoKind) -> Response:
+        """The ranking with its videos and findings, as `vidgen report` writes it."""
+        checks, reports = ranked(name, kind)
+        scored = [
+            ScoredVideo(title, report_path(checks.project, reel), reports[reel]) for reel, title in checks.titles(reports).items()
+        ]
+        with studio.waiting(), tempfile.TemporaryDirectory() as folder:
+            write_report(scored, [], page := Path(folder, "report.html"), rank_by=main_score(scored[0].report))
+            return Response(page.read_bytes(), media_type="text/html", headers={"Content-Disposition": "attachment"})
 
     @app.get("/api/projects/{name}/checks/{video}/crop")
     def read_crop(
@@ -66,92 +95,73 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         bottom: NonNegativeInt,
     ) -> Response:
         """A box of a frame with some room around it, as the `crops` of a finding name it."""
-        reel = _footage(studio.projects.get(name), video)
-        pixels = studio.clip(reel.path, reel.kind, reader="thumbnails").frame(frame)
-        crop = cut_out(pixels, Crop(frame=frame, time=0.0, box=[left, top, right, bottom]))
+        crop = cut_out(clip(name, video).frame(frame), Crop(frame=frame, time=0.0, box=[left, top, right, bottom]))
         return Response(encode_jpeg(crop, JPEG_QUALITY), media_type="image/jpeg")
 
     @app.get("/api/projects/{name}/checks/{video}/frame")
     def read_frame(name: str, video: str, frame: NonNegativeInt) -> Response:
         """A whole frame, as the `crops` of a drift name it."""
-        reel = _footage(studio.projects.get(name), video)
-        pixels = studio.clip(reel.path, reel.kind, reader="thumbnails").frame(frame)
+        opened = clip(name, video)
+        pixels = as_displayed(opened.frame(frame), opened.pixel_aspect)
         return Response(encode_jpeg(whole_view(pixels), JPEG_QUALITY), media_type="image/jpeg")
+
+    @app.post("/api/projects/{name}/checks/{video}/kind")
+    def set_kind(name: str, video: str, kind: VideoKind) -> dict[str, Any]:
+        """Say what a video holds. The answer to an open question counts for all videos of which it is asked."""
+        project = studio.projects.get(name)
+        studio.jobs.check_idle(project.id)
+        find_reel(project, video)
+        open_ones = [reel for reel, subject in Checks.of(project).subjects.items() if subject.kind is None]
+        project.update(kinds=project.details().kinds | dict.fromkeys(open_ones if video in open_ones else [video], kind))
+        return {}
+
+    @app.post("/api/projects/{name}/footage")
+    def set_footage(name: str, file: str) -> dict[str, Any]:
+        """Take one of the project's files as the footage of its maps, whose scores are then due again."""
+        project = studio.projects.get(name)
+        studio.jobs.check_idle(project.id)
+        footage = add_clip(project, file)
+        for reel, report in Checks.of(project).reports.items():
+            if report.maps is not None:
+                report_path(project, reel).unlink()
+        project.update(footage=footage, kinds=project.details().kinds | {footage: "pictures"})
+        return {}
 
     @app.post("/api/projects/{name}/checks")
     def check(name: str, body: Videos) -> dict[str, Any]:
-        project = studio.projects.get(name)
-        reels = {reel: _footage(project, reel) for reel in body.videos}
-
-        def work(_: Job) -> None:
-            _check(project, {reel: found.path for reel, found in reels.items()})
-
-        return studio.jobs.start(project.id, "check", work)
+        checks = Checks.of(studio.projects.get(name))
+        for reel in body.videos:
+            checks.subject(reel)
+        return studio.jobs.start(checks.project.id, "check", lambda _: checks.measure(body.videos))
 
     @app.post("/api/projects/{name}/deflicker")
     def fix_flicker(name: str, video: str) -> dict[str, Any]:
         """Make a result of a video, and check both."""
         project = studio.projects.get(name)
-        path = _footage(project, video).path
+        subject = Checks.of(project).subject(video)
+        path, are_pictures = subject.reel.path, subject.kind == "pictures"
+        options = replace(subject, source=None).options if are_pictures else subject.options
 
         def work(job: Job) -> None:
-            result = run_command(project, job, "steadied", ["deflicker", path, "-o"], suffix_for(path), before=video)
-            _check(project, {video: path, result.id: result.path})
+            suffix = suffix_for(path) if are_pictures else ".mkv"  # which holds maps exactly
+            result = run_command(project, job, "steadied", ["deflicker", path, *options, "-o"], suffix, before=video)
+            Checks.of(project).measure([video, result.id])
 
         return studio.jobs.start(project.id, "deflicker", work)
 
 
-def _footage(project: Project, name: str) -> Reel:
-    reel = find_reel(project, name)
-    if reel.kind != "pictures":
-        raise InputError(f"{reel.title}: holds label maps, not footage; render a street from them and check that")
-    return reel
-
-
-def _report_path(project: Project, reel: str) -> Path:
-    """Above its video, so that the report names that by a relative path."""
-    return project.folder / f"{reel}.scores.json"
-
-
-def _stored(project: Project, reel: str) -> Report | None:
-    with suppress(InputError, KeyError):  # it is checked again
-        return read_reports(_report_path(project, reel))[None]
-    return None
-
-
-def _check(project: Project, videos: dict[str, Path]) -> None:
-    """Evaluate those videos that have no scores, and all whose stored scores would not compare with the new ones."""
-    due = {reel: path for reel, path in videos.items() if _stored(project, reel) is None}
-    reels = reels_of(project)
-    for reel, found in reels.items():
-        report = _stored(project, reel)
-        if report is not None and report.inspection is not None and report.inspection.formulas != FORMULAS:
-            due[reel] = found.path
-    for reel, path in progress.follow(due.items(), "checking", len(due)):
-        evaluate(path, source=_label_maps(reels, reel), strides=_STRIDES, findings=True).save(_report_path(project, reel))
-
-
-def _label_maps(reels: dict[str, Reel], name: str) -> Path | None:
-    """Return the label maps that a street was made from, cut to its length; None for any other video."""
-    maps = reels.get(name)
-    for kind in ("steadied", "street"):  # a street may have been deflickered
-        if maps is not None and maps.result is not None and maps.result.record.kind == kind:
-            maps = reels.get(maps.result.record.before or "")
-    if maps is None or maps.kind == "pictures":
-        return None
-    num_frames = reels[name].num_frames
-    return maps.path if maps.num_frames == num_frames else Path(f"{maps.path}[0:{num_frames}]")
-
-
-def _described(report: Report, reel: Reel, label_maps: Path | None) -> dict[str, Any]:
+def _described(report: Report) -> dict[str, Any]:
     conclusion, *details = answer(report) or ["Cannot tell."]
+    key = main_score(report)
+    value = report.get(key)
     return {
         "steadiness": report.steadiness,
+        "score": None if value is None else points(value) if report.maps is None else f"{value:.4g}",
+        "unit": "of 100" if report.maps is None else key.upper(),
         "conclusion": conclusion,
-        "drift_plot": drift_plot(report, (3.2, 1.6)) if any(finding.kind == DRIFT for finding in report.findings) else None,
+        "drift_plot": drift_plot(report, _PLOT_INCHES) if any(finding.kind == DRIFT for finding in report.findings) else None,
         "notes": caveats(report) if report.findings else details,
         "findings": [_finding(finding) for finding in sorted(report.findings, key=lambda finding: finding.start)],
-        "command": shell_line(["evaluate", reel.path, *(option("source", label_maps) if label_maps else ())]),
     }
 
 

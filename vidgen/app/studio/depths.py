@@ -10,7 +10,6 @@ from vidgen.animation.cinemagraph.detection import along_edges
 from vidgen.animation.cinemagraph.grids import grid_size
 from vidgen.animation.images import resize_mask
 from vidgen.app.studio.loops import DEPTH_BRUSHES
-from vidgen.app.studio.projects import UNKNOWN
 from vidgen.media.imaging.conditions import resize_image
 from vidgen.models.weights.hub import OfflineError
 
@@ -18,6 +17,9 @@ _STROKE_CELLS = 240
 """Within a few cells of such a grid, the outline of a stroke moves to the edges of the photo."""
 _EDGE_SIDE = 640
 """Those edges are looked for at this size, so that a preview and the saved video agree."""
+_REACH = 0.1
+"""Of the photo's longer side; the strongest place within it gives the measure."""
+_LEAST_PEAK, _RAMP = 0.1, (0.2, 0.7)
 _PHOTO_SHARE = 0.25
 """Of the picture of a depth map, so that the user can tell what is where."""
 
@@ -31,19 +33,27 @@ def estimated_disparity(contents: PhotoContents) -> np.ndarray | None:
 
 
 def corrected_depth(contents: PhotoContents, strokes: np.ndarray) -> np.ndarray:
-    """Return the depth map for `vidgen animate --depth`, uint8 [H,W], in which near is bright.
+    """Return the estimate as the strokes change it, float32 [H,W] from 0 for far to 1 for near.
 
     Args:
         strokes: the ids of `DEPTH_BRUSHES`, at any size.
     """
-    shifts = np.zeros(UNKNOWN + 1, np.float32)
-    shifts[: len(DEPTH_BRUSHES)] = DEPTH_BRUSHES
-    coarse = resize_mask(shifts[strokes], grid_size(contents.size, _STROKE_CELLS))
     guide = resize_image(contents.photo, grid_size(contents.size, _EDGE_SIDE))
-    shift = 2 * along_edges((coarse + 1) / 2, guide) - 1
     estimate = estimated_disparity(contents)
-    disparity = resize_mask(shift, contents.size) + (0 if estimate is None else estimate)
-    return np.rint(255 * disparity.clip(0, 1)).astype(np.uint8)
+    disparity = np.zeros(contents.size, np.float32) if estimate is None else estimate
+    for brush, shift in enumerate(DEPTH_BRUSHES):
+        if (painted := strokes == brush).any():
+            disparity = disparity + shift * resize_mask(_fitted(painted, guide), contents.size)
+    return disparity.clip(0, 1)
+
+
+def _fitted(painted: np.ndarray, guide: np.ndarray) -> np.ndarray:
+    """Move the outline of strokes to the edges of a photo; 0..1. That weakens a narrow one, so each is scaled by its own peak."""
+    coarse = resize_mask(painted.astype(np.float32), grid_size((guide.shape[0], guide.shape[1]), _STROKE_CELLS))
+    votes = along_edges(coarse, guide)
+    side = round(_REACH * max(guide.shape)) | 1
+    peaks = cv2.blur(cv2.dilate(votes, np.ones((side, side), np.uint8)), (side // 2, side // 2))
+    return np.interp(votes / np.maximum(peaks, _LEAST_PEAK), _RAMP, (0, 1)).astype(np.float32)
 
 
 def depth_picture(disparity: np.ndarray, photo: np.ndarray) -> np.ndarray:

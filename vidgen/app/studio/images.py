@@ -80,7 +80,11 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         paths = {word: tuple(found) if is_clip and fields[word]["is_main"] else Path(found[0]) for word, found in files.items()}
         task = kind(**options | paths, out=out)
         task.check()
-        return studio.jobs.start(FOLDER, name, lambda job: job.call(command_line(task, out)))
+        return studio.jobs.start(FOLDER, name, lambda job: job.call([*command_line(task, out), *job.consent]))
+
+    @app.post("/api/pictures/accept-loss")
+    def accept_loss() -> dict[str, Any]:
+        return studio.jobs.accept_loss(FOLDER)
 
     @app.get("/api/pictures")
     def list_results() -> dict[str, Any]:

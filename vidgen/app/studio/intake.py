@@ -19,15 +19,16 @@ from vidgen.app.studio.changes import are_corrected_frames, named_change
 from vidgen.app.studio.learning import change_to
 from vidgen.app.studio.loops import Loop
 from vidgen.app.studio.projects import Clip, PaintClass, Project, Projects, check_clip_name, copy_file
-from vidgen.app.studio.recognition import shows_drive
+from vidgen.app.studio.recognition import recognize_kind, shows_drive
 from vidgen.app.studio.state import Studio
 from vidgen.app.studio.uploads import Upload, received, received_files, without_side_files
 from vidgen.editing.stylization.keyframes import MAX_KEYS
 from vidgen.errors import CheckpointError, InputError
+from vidgen.evaluation.copies import without_copies
 from vidgen.media import images
 from vidgen.media.frames import open_source
 from vidgen.media.labels import LabelTable
-from vidgen.media.paths import list_folder
+from vidgen.media.paths import few, list_folder
 from vidgen.media.places import table_path
 from vidgen.media.sampling import spread_over
 from vidgen.system import durable
@@ -245,7 +246,12 @@ def _add_videos(projects: Projects, videos: Sequence[Upload]) -> Project:
         for one, name in zip(videos, names, strict=True):
             copy_file(one.path, project.folder / "videos" / name)
             Clip(project.folder / "videos" / name).frame(0)
-        project.update(videos=names)
+        clips = without_copies([project.folder / "videos" / name for name in names])
+        for copy in {*names} - {clip.name for clip in clips}:
+            (project.folder / "videos" / copy).unlink()
+        kinds = {f"video-{number}": "labels" for number, clip in enumerate(clips, 1) if recognize_kind(clip) == "labels"}
+        title = few([clip.stem for clip in clips], 3)[:200]
+        project.update(name=title, videos=[clip.name for clip in clips], kinds=kinds)
         if (change := named_change(project)) is not None:
             change.save(project)
     return project

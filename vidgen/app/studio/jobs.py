@@ -17,7 +17,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Literal
 
-from vidgen.app.studio.projects import describe_failure
+from vidgen.app.studio.messages import describe_failure, is_refused_loss
 from vidgen.errors import InputError, VidgenError
 from vidgen.system import durable, platforms, progress
 from vidgen.system.progress import Pace, Update
@@ -43,6 +43,9 @@ class Job:
         result: the command's JSON output.
         error: why it failed, in one line.
         draft: describes what the page can show of the result so far.
+        work: does it; work that has passed a costly step puts the rest of itself here.
+        allows_loss: whether the user has accepted that the result lacks something of its source.
+        has_refused_loss: whether it failed only because they have not.
     """
 
     kind: str
@@ -55,6 +58,14 @@ class Job:
     is_stopping: bool = False
     lines: deque[str] = field(default_factory=lambda: deque(maxlen=_NUM_LINES))
     draft: Callable[[], dict[str, Any]] | None = None
+    work: Callable[[Job], None] | None = None
+    allows_loss: bool = False
+    has_refused_loss: bool = False
+
+    @property
+    def consent(self) -> list[str]:
+        """The options with which a command accepts what the user has."""
+        return ["--allow-loss"] if self.allows_loss else []
 
     def describe(self) -> dict[str, Any]:
         """The job as JSON for the page."""
@@ -65,6 +76,7 @@ class Job:
             "progress": dict(self.progress),
             "result": self.result,
             "error": self.error,
+            "has_refused_loss": self.has_refused_loss,
             "lines": list(self.lines),
             "draft": None if (draft := self.draft) is None else draft(),
         }
@@ -106,7 +118,8 @@ class Job:
         if self.is_stopping:
             raise Stopped
         if process.returncode:
-            raise InputError(self.result.get("error") or (self.lines or [f"ended with exit code {process.returncode}"])[-1])
+            last_line = (self.lines or [f"ended with exit code {process.returncode}"])[-1]
+            raise InputError(self.result.get("error") or last_line, hint=self.result.get("hint"))
 
     def stop(self) -> None:
         """Ask the command to save and stop."""
@@ -138,7 +151,7 @@ class Jobs:
     def _lock_path(self, project: str) -> Path:
         return self._folder / f".{project}.lock"
 
-    def start(self, project: str, kind: str, work: Callable[[Job], None]) -> dict[str, Any]:
+    def start(self, project: str, kind: str, work: Callable[[Job], None], *, allows_loss: bool = False) -> dict[str, Any]:
         """Start work for a project, and describe its job.
 
         Raises:
@@ -148,9 +161,24 @@ class Jobs:
             self.check_idle(project)
             reservation = ExitStack()
             reservation.enter_context(durable.lock(self._lock_path(project)))
-            job = self._jobs[project] = Job(kind)
+            job = self._jobs[project] = Job(kind, work=work, allows_loss=allows_loss)
         threading.Thread(target=self._run, args=(job, work, reservation), name="vidgen-studio-job", daemon=True).start()
         return job.describe()
+
+    def accept_loss(self, project: str) -> dict[str, Any]:
+        """Start the job of a project again, now with the loss that it has refused.
+
+        Raises:
+            InputError: it has refused none.
+        """
+        job = self._jobs.get(project)
+        if job is None or job.work is None or not job.has_refused_loss:
+            raise InputError("nothing waits for that answer any more; start the work again")
+        return self.start(project, job.kind, job.work, allows_loss=True)
+
+    def forget(self, project: str) -> None:
+        """Drop the job of a deleted project, whose id the next one may get."""
+        self._jobs.pop(project, None)
 
     def stop(self, project: str) -> None:
         """Ask the job of a project to save and stop."""
@@ -181,6 +209,7 @@ class Jobs:
         except Exception as error:
             if not isinstance(error, VidgenError | OSError):
                 log.exception("the job %s failed", job.kind)
+            job.has_refused_loss = is_refused_loss(error) and not job.allows_loss
             job.error, job.state = describe_failure(error, self._folder), "failed"
         finally:
             job.draft = None

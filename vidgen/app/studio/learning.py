@@ -14,11 +14,13 @@ from pydantic import Field
 from vidgen.app.studio.changes import Change, Examination, Learned, examine_frames, examine_pair
 from vidgen.app.studio.edits import Document
 from vidgen.app.studio.jobs import Job
-from vidgen.app.studio.projects import Project, describe_failure, version_of
+from vidgen.app.studio.messages import describe_failure
+from vidgen.app.studio.projects import Project, version_of
 from vidgen.app.studio.reels import add_clip, find_reel
-from vidgen.app.studio.results import Word, decimal, option, run_command, shell_line, suffix_for
+from vidgen.app.studio.results import Word, decimal, new_result, option, run_command, shell_line, suffix_for
 from vidgen.app.studio.state import Studio
 from vidgen.editing.stylization.keyframes import MAX_KEYS
+from vidgen.editing.stylization.unfinished import unfinished_path
 from vidgen.errors import InputError, VidgenError
 from vidgen.media.folders import frames_in
 from vidgen.media.frames import open_source
@@ -29,7 +31,7 @@ from vidgen.system import durable
 _SMOOTHING_OF_STROKES = 0.5
 """The model of painted strokes translates each frame alone."""
 _UNFINISHED = ".learning-"
-"""How the run folder of a pair begins. It is hidden, so that backups and the list of files leave it out."""
+"""How the folder of a stopped training begins. It is hidden, so that backups and the list of files leave it out."""
 _GUESSED = "no name says which video is the original; swap them if this is backward"
 _RECIPE = re.compile(r" \(\w+/\w+\)$")
 """The name of a configuration, at the end of a reason."""
@@ -68,6 +70,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
             "reasons": [_with_short_names(_RECIPE.sub("", reason), project) for reason in found.reasons],
             "doubts": [_with_short_names(doubt, project) for doubt in doubts],
             "sides": found.sides and [studio.drafts.keep(side).describe() for side in found.sides],
+            "is_stopped": _run_folder(project, change).exists(),
             "command": shell_line(_training_command(project, change)),
         }
 
@@ -86,7 +89,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         change = Change.of(project)
         if change.target is None:
             raise InputError(f"{project.id}: has no two clips to swap")
-        Change(source=change.target, target=change.source, learned=change.learned).save(project)
+        change.swapped().save(project)
         return {}
 
     @app.post("/api/projects/{name}/change/learn")
@@ -127,12 +130,12 @@ def change_to(project: Project, file: str, num_frames: int) -> Change:
     """Return the change from a project's clip of so many frames to one of its files. A few images are corrected frames."""
     if project.details().clip is None:
         raise InputError(f"{project.id}: holds several videos; drop one clip with its corrected version")
-    path, learned = project.file(file), Change.of(project).learned
+    path = project.file(file)
     num_images = len(frames_in(path)) if path.is_dir() else open_source(path).count()
     are_few = num_images <= MAX_KEYS if path.is_dir() else num_images == 1
     if are_few and num_images != num_frames:
-        return Change(source="clip", frames=file, learned=learned)
-    return Change(source="clip", target=add_clip(project, file), learned=learned)
+        return Change(source="clip", frames=file)
+    return Change(source="clip", target=add_clip(project, file))
 
 
 def _sides(project: Project, change: Change) -> tuple[Path, Path]:
@@ -157,10 +160,15 @@ def _threads(studio: Studio) -> list[Word]:
     return [] if studio.threads is None else option("threads", studio.threads)
 
 
+def _run_folder(project: Project, change: Change) -> Path:
+    """Return where a stopped training of a change waits."""
+    pair = hashlib.sha256(str([(side.name, version_of(side)) for side in _sides(project, change)]).encode()).hexdigest()
+    return project.folder / f"{_UNFINISHED}{pair[:12]}"
+
+
 def _learn_from_pair(studio: Studio, project: Project, job: Job, change: Change, command: list[Word]) -> None:
     """Keep only the weights and the comparison of a run that ends. One that is stopped waits, and the same pair resumes it."""
-    pair = hashlib.sha256(str([(side.name, version_of(side)) for side in _sides(project, change)]).encode()).hexdigest()
-    run = project.folder / f"{_UNFINISHED}{pair[:12]}"
+    run = _run_folder(project, change)
     job.call([*command, "-o", run])
     comparison = dict(job.result["comparison"])
     picture = Path(comparison.pop("picture")).read_bytes()
@@ -171,16 +179,25 @@ def _learn_from_pair(studio: Studio, project: Project, job: Job, change: Change,
     durable.write_bytes(_model_path(project, learned).with_suffix(".png"), picture)
     _keep_model(project, change, learned, content)
     durable.operations.remove(run)
-    job.draft = None
-    _apply(studio, project, job, learned, change.source or "")
+    job.draft, job.work = None, lambda job: _apply(studio, project, job, learned, change.source or "")
+    job.work(job)
 
 
 def _learn_from_frames(studio: Studio, project: Project, job: Job, change: Change, command: list[Word]) -> None:
-    suffix = suffix_for(find_reel(project, change.source or "").path)
-    run_command(project, job, "changed", [*command, "-o"], suffix, before=change.source)
-
+    """The command continues a training that lies beside its result, whose number may be another one by then."""
+    suffix, number = suffix_for(find_reel(project, change.source or "").path), _next_number(project)
+    waiting = _run_folder(project, change)
+    with new_result(project, job, "changed", suffix, before=change.source, settings={"model": number}) as (path, record):
+        if waiting.exists():
+            durable.operations.remove(unfinished_path(path))
+            durable.operations.replace(waiting, unfinished_path(path))
+        try:
+            job.call([*record([*command, "-o"]), path])
+        finally:
+            if unfinished_path(path).exists():
+                durable.operations.replace(unfinished_path(path), waiting)
     model = Path(job.result["model"])
-    _keep_model(project, change, Learned(number=_next_number(project), method=job.result["method"]), model.read_bytes())
+    _keep_model(project, change, Learned(number=number, method=job.result["method"]), model.read_bytes())
     model.unlink()
 
 
@@ -192,7 +209,9 @@ def _keep_model(project: Project, change: Change, learned: Learned, content: byt
 def _apply(studio: Studio, project: Project, job: Job, learned: Learned, reel: str) -> None:
     smoothing = option("smoothing", _SMOOTHING_OF_STROKES) if learned.method == "strokes" else []
     command = ["translate", _model_path(project, learned), find_reel(project, reel).path, *smoothing, *_threads(studio), "-o"]
-    run_command(project, job, "changed", command, suffix_for(find_reel(project, reel).path), before=reel)
+    run_command(
+        project, job, "changed", command, suffix_for(find_reel(project, reel).path), before=reel, settings={"model": learned.number}
+    )
 
 
 def _learned(project: Project) -> Learned:

@@ -22,6 +22,7 @@ from vidgen.app.studio.state import INCLUDED, Studio
 from vidgen.editing.clips import table_of
 from vidgen.errors import InputError
 from vidgen.labeling.words import Query
+from vidgen.media.planning import Request
 from vidgen.system import durable
 
 _LARGEST_COUNTED = 64
@@ -110,7 +111,8 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
             ):
                 record(["studio", project.folder, "--render"] if command is None else command)
                 edit = edits.for_frames(project, editor) if over else edits.to_edit(project)
-                editor.write(edit, video=out, labels=out.with_suffix(_LABELS), overwrite=True)
+                request = Request(allow_loss=job.allows_loss)
+                editor.write(edit, video=out, labels=out.with_suffix(_LABELS), request=request, overwrite=True)
 
         return studio.jobs.start(project.id, "film", work)
 
@@ -133,6 +135,10 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
     def stop(name: str) -> dict[str, Any]:
         studio.jobs.stop(studio.projects.get(name).id)
         return {}
+
+    @app.post("/api/projects/{name}/accept-loss")
+    def accept_loss(name: str) -> dict[str, Any]:
+        return studio.jobs.accept_loss(studio.projects.get(name).id)
 
     @app.get("/api/projects/{name}/sample")
     def sample(name: str) -> Response:
@@ -161,7 +167,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         return StreamingResponse(archives.packed(project.folder), media_type="application/zip", headers=headers)
 
 
-def render_project(folder: Path, out: Path, *, threads: int | None = None) -> None:
+def render_project(folder: Path, out: Path, *, threads: int | None = None, allow_loss: bool = False) -> None:
     """Write the video that *Save video* would make of a project's clip and edits.
 
     Raises:
@@ -172,7 +178,7 @@ def render_project(folder: Path, out: Path, *, threads: int | None = None) -> No
     edits = Edits.read(project.edits)
     studio = Studio(project.folder.parent, Path(INCLUDED), threads)
     editor = studio.open_editor(project, with_model=edits.to_edit(project).repaint is not None)
-    editor.write(edits.for_frames(project, editor), video=out)
+    editor.write(edits.for_frames(project, editor), video=out, request=Request(allow_loss=allow_loss))
 
 
 def _start_tracking(studio: Studio, project: Project, words: str | None = None) -> dict[str, Any]:

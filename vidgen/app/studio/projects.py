@@ -12,6 +12,7 @@ from collections import OrderedDict
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
+from fractions import Fraction
 from functools import cached_property
 from pathlib import Path
 from typing import Annotated, Literal
@@ -20,8 +21,8 @@ import numpy as np
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from vidgen.app.studio import archives
-from vidgen.app.studio.recognition import ColoredMaps, recognize_maps
-from vidgen.errors import InputError, VidgenError
+from vidgen.app.studio.recognition import ColoredMaps, VideoKind, recognize_maps
+from vidgen.errors import InputError
 from vidgen.media import decoding, images
 from vidgen.media.frames import Frame, FrameSource, open_source
 from vidgen.media.imaging import conditions
@@ -46,7 +47,6 @@ _UNFINISHED = ".vidgen-unfinished"
 """In a project that is being deleted, or created; the process that creates it holds this file's lock."""
 _UPDATING = threading.Lock()
 _ID = re.compile(r"[a-z0-9][a-z0-9-]{0,63}")
-_SCRATCH_FOLDER = re.compile(r"\.scratch\.[\w-]+\.part[/\\]")
 _SAVED = re.compile(r"\d+\.(mp4|mov|mkv)")
 _FILE_ID = re.compile(r"\d+/\w[\w +-]*(\.\w+)?")
 _FileName = Annotated[str, Field(pattern=r"^[^/\\:.][^/\\:]*$")]
@@ -102,6 +102,10 @@ class Details(BaseModel):
     """Whether the clip holds label maps instead of footage."""
     label_encoding: str | None = None
     """Their table, if the user chose one."""
+    kinds: dict[str, VideoKind] = Field(default_factory=dict)
+    """What some reels hold, by their names, as it was recognized or as the user says."""
+    footage: str | None = None
+    """The reel that was dropped as the footage of label maps, depth or mattes."""
     is_drive: bool | None = None
     """None until it has been looked at."""
     note: str | None = None
@@ -149,6 +153,14 @@ class Project:
         """Change fields of `project.json`."""
         with _UPDATING:
             self.save(self.details().model_copy(update=changes))
+
+    def changed(self) -> float:
+        """When it was last worked on, in seconds since the epoch."""
+        times = []
+        for path in self.folder.glob("[!.]*"):
+            with suppress(FileNotFoundError):  # a job has replaced it
+                times.append(path.stat().st_mtime)
+        return max(times, default=0)
 
     @property
     def clip(self) -> Path | None:
@@ -361,6 +373,11 @@ class Clip:
         return self._source.size
 
     @property
+    def pixel_aspect(self) -> Fraction:
+        """The width of a pixel by its height."""
+        return self._source.pixel_aspect
+
+    @property
     def rate(self) -> float:
         return float(self._source.frame_rate)
 
@@ -408,6 +425,11 @@ def reduced(pixels: np.ndarray, side: int = MAX_CANVAS_SIDE) -> np.ndarray:
     return conditions.resize_image(pixels, canvas_size((pixels.shape[0], pixels.shape[1]), side))
 
 
+def as_displayed(pixels: np.ndarray, pixel_aspect: Fraction, side: int = MAX_CANVAS_SIDE) -> np.ndarray:
+    """A frame, uint8 [H,W,3], with square pixels and no side longer than `side`."""
+    return conditions.resize_image(pixels, canvas_size((pixels.shape[0], round(pixels.shape[1] * pixel_aspect)), side))
+
+
 class Projects:
     """All projects below one folder."""
 
@@ -416,8 +438,8 @@ class Projects:
 
     def __iter__(self) -> Iterator[Project]:
         """Projects, the most recently changed first."""
-        files = [path for path in self.folder.glob(f"*/{_FILE}") if self._has(path.parent.name)]
-        yield from (Project(path.parent) for path in sorted(files, key=lambda path: path.stat().st_mtime, reverse=True))
+        projects = (Project(path.parent) for path in self.folder.glob(f"*/{_FILE}") if self._has(path.parent.name))
+        yield from sorted(projects, key=Project.changed, reverse=True)
 
     def get(self, name: str) -> Project:
         """The project with an id.
@@ -557,10 +579,3 @@ def read_map(path: Path, size: tuple[int, int] | None) -> np.ndarray:
     if ids.ndim != 2:
         raise InputError(f"{path.name}: is not a single-channel label map")
     return _resized(np.where(ids > MAX_CLASSES, UNKNOWN, ids), size or (ids.shape[0], ids.shape[1]))
-
-
-def describe_failure(error: Exception, folder: Path | None = None) -> str:
-    """An error as shown on the page, with paths relative to `folder`."""
-    hint = error.hint if isinstance(error, VidgenError) else None
-    text = f"{error} ({hint})" if hint else str(error) or type(error).__name__
-    return text if folder is None else _SCRATCH_FOLDER.sub("", text.replace(f"{folder}{os.sep}", ""))

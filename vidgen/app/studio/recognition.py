@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 import numpy as np
 
 from vidgen.errors import InputError, LossyLabelsError
-from vidgen.media import labels
+from vidgen.media import depth, labels
 from vidgen.media.frames import Frame, FrameSource, MappedSource, open_source
 from vidgen.media.imaging.conditions import resize_image
 from vidgen.media.imaging.label_maps import is_label_map
@@ -16,6 +16,9 @@ from vidgen.media.label_colors import FootageError, UnknownColorError
 from vidgen.media.label_evidence import Reading, Regions
 from vidgen.media.label_recognition import LabelReader, UnknownIdsError, sample_frames, table_beside
 from vidgen.media.label_restoration import open_label_maps
+from vidgen.media.maps import are_label_maps
+
+VideoKind = Literal["pictures", "labels", "depth", "matte"]
 
 STREET_TABLE = labels.named("cityscapes_lanes")
 """The classes in which the page shows the label maps of a street, whichever table they use."""
@@ -42,6 +45,7 @@ def recognize_maps(path: Path) -> MapRecognition:
     if not has_table and all(frame.pixels.ndim == 2 and not is_label_map(frame.pixels, any_count=True) for frame in frames):
         return MapRecognition(False)  # the levels of gray footage are ids of some large table
     are_maps = has_table or all(frame.pixels.ndim == 2 and is_label_map(frame.pixels) for frame in frames)
+    are_maps = are_maps or (len(frames) > 1 and frames[0].pixels.ndim == 2 and are_label_maps(path))  # masks of one object
     reader = LabelReader(STREET_TABLE)
     try:
         reader.inspect(source)
@@ -58,6 +62,18 @@ def recognize_maps(path: Path) -> MapRecognition:
     if not are_maps:
         return MapRecognition(False)
     return MapRecognition(True, f"These label maps may show no street: {objection}. Check their table.")
+
+
+def recognize_kind(path: Path) -> VideoKind | None:
+    """Tell label maps from pictures; None for a clip in gray or in a color map, which may as well be depth or a matte."""
+    if are_label_maps(path) or recognize_maps(path).has_maps:
+        return "labels"
+    try:
+        for frame in sample_frames(open_source(path)):
+            depth.find_coloring(frame.pixels, frame.name)
+    except InputError:
+        return "pictures"
+    return None
 
 
 def _if_maps(error: InputError) -> str:

@@ -8,14 +8,14 @@ from __future__ import annotations
 
 import functools
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
 from fastapi import FastAPI
 from fastapi.responses import Response
 
-from vidgen.app.studio.projects import Clip, Project, canvas_size, version_of
+from vidgen.app.studio.projects import Clip, Project, as_displayed, canvas_size, version_of
 from vidgen.app.studio.results import SavedResult, results_of
 from vidgen.app.studio.state import Studio
 from vidgen.errors import InputError
@@ -58,8 +58,13 @@ def reels_of(project: Project) -> dict[str, Reel]:
     for file in details.further:
         with suppress(InputError):  # it was deleted to save space
             reels[_reel_of_file(file)] = Reel(Path(file).stem, project.file(file))
+    for name, reel in reels.items():
+        if details.kinds.get(name) == "labels" and reel.kind == "pictures":
+            reels[name] = replace(reel, kind="maps")
     for result in results_of(project):
-        reels[result.id] = Reel(result.title, result.path, "maps" if result.record.kind == "labels" else "pictures", result)
+        steadied = reels.get(result.record.before or "") if result.record.kind == "steadied" else None
+        kind = steadied.kind if steadied else "maps" if result.record.kind == "labels" else "pictures"
+        reels[result.id] = Reel(result.title, result.path, kind, result)
     return reels
 
 
@@ -126,14 +131,16 @@ def companions_of(result: SavedResult) -> list[Path]:
 def _facts(path: Path, kind: str, _version: str) -> dict[str, Any]:
     clip = Clip(path, kind=kind)
     height, width = canvas_size(clip.size)
-    return {"width": width, "height": height, "frames": clip.num_frames, "rate": clip.rate, "has_sound": clip.has_sound}
+    shape = {"width": width, "height": height, "pixel_aspect": float(clip.pixel_aspect)}
+    return {**shape, "frames": clip.num_frames, "rate": clip.rate, "has_sound": clip.has_sound}
 
 
 def frame_response(clip: Clip, index: int, *, small: bool) -> Response:
-    """A frame at the size of the canvas, or as a thumbnail."""
-    height, width = canvas_size(clip.size)
-    size = (_THUMBNAIL_HEIGHT, max(1, round(width * _THUMBNAIL_HEIGHT / height))) if small else (height, width)
-    return Response(encode_jpeg(resize_image(clip.frame(index), size), _JPEG_QUALITY), media_type="image/jpeg", headers=_KEPT)
+    """A frame in the shape in which it is displayed, for the canvas or as a thumbnail."""
+    pixels = as_displayed(clip.frame(index), clip.pixel_aspect)
+    if small:
+        pixels = resize_image(pixels, (_THUMBNAIL_HEIGHT, max(1, round(pixels.shape[1] * _THUMBNAIL_HEIGHT / len(pixels)))))
+    return Response(encode_jpeg(pixels, _JPEG_QUALITY), media_type="image/jpeg", headers=_KEPT)
 
 
 def add_routes(app: FastAPI, studio: Studio) -> None:

@@ -18,7 +18,8 @@ from fastapi.responses import Response
 from pydantic import ValidationError
 
 from vidgen.app.studio.drawing import DrawOptions, Renderer
-from vidgen.app.studio.projects import UNKNOWN, describe_failure, reduced
+from vidgen.app.studio.messages import describe_failure
+from vidgen.app.studio.projects import UNKNOWN, reduced
 from vidgen.app.studio.state import INCLUDED, Studio
 from vidgen.app.studio.uploads import received
 from vidgen.errors import VidgenError

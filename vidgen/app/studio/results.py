@@ -129,20 +129,23 @@ def suffix_for(footage: Path) -> str:
 @contextmanager
 def new_result(
     project: Project, job: Job, kind: ResultKind, suffix: str = ".mp4", **fields: Any
-) -> Iterator[tuple[Path, Callable[[Command], None]]]:
+) -> Iterator[tuple[Path, Callable[[Command], Command]]]:
     """Make the next result of a project; its id becomes `video` in the result of the job.
 
     Args:
         fields: further ones of its `ResultRecord`.
 
     Yields:
-        the path to write, and a function that records the command. Call it first, so that no video is ever seen without it.
+        the path to write, and a function that records the command, and returns it with the job's `consent`. Call it first, so that
+        no video is ever seen without it.
     """
     with project.new_video(suffix, shows_edits=kind in ("edit", "loop")) as path:
 
-        def record(command: Command) -> None:
+        def record(command: Command) -> Command:
+            command = [*command[:-1], *job.consent, command[-1]] if command and kind != "labels" else command
             words = [_relative(word, project) if isinstance(word, Path) else word for word in command]
             durable.write_json(path.with_suffix(_RECORD_SUFFIX), ResultRecord(kind=kind, command=words, **fields).model_dump())
+            return command
 
         yield path, record
     job.result = {**job.result, "video": path.stem}
@@ -151,8 +154,7 @@ def new_result(
 def run_command(project: Project, job: Job, kind: ResultKind, command: Command, suffix: str = ".mp4", **fields: Any) -> SavedResult:
     """Make the next result by running its command."""
     with new_result(project, job, kind, suffix, **fields) as (path, record):
-        record(command)
-        job.call([*command, path])
+        job.call([*record(command), path])
     return SavedResult(project, path)
 
 

@@ -7,9 +7,7 @@ frames, then serve as the targets of a second training. That teaches it further 
 from __future__ import annotations
 
 import bisect
-import tempfile
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -71,9 +69,8 @@ class CorrectedClip:
         self._source, self._keys, self._cuts, self._load = source, keys, cuts, load
         self._detail_map = _detail_map(source, keys).matrix
 
-    @contextmanager
-    def learned(self, *, steps: int, time_limit_seconds: float | None, **options: Any) -> Iterator[Path]:
-        """Give the model file, which exists inside the `with` block; `options` are the seed and those of `train`."""
+    def learned(self, workspace: Path, *, steps: int, time_limit_seconds: float | None, **options: Any) -> Path:
+        """Learn the correction in a folder, and return its model file there; `options` are the seed and those of `train`."""
         crop = min(_CROP, min(self._source.size) // _SIZE_MULTIPLE * _SIZE_MULTIPLE)
 
         def train(recipe: recipes.Recipe, folder: Path, share: float, *sets: str, init: Path | None = None) -> Path:
@@ -83,17 +80,16 @@ class CorrectedClip:
             return trained_in(folder, recipe, [*_OF_BOTH_TRAININGS, length, *sets], **given)
 
         stretches = self._stretches()
-        with tempfile.TemporaryDirectory(prefix="vidgen-keyframes-") as temporary:
-            first, second = Path(temporary, "keys"), Path(temporary, "neighbors")
-            for number, (index, key) in enumerate(self._keys.items()):
-                _write_pair(first, f"{number}.png", self._source.read(index, index + 1)[0].pixels, key)
-            chosen = recipes.choose(first / "frames", target=first / "styled")
-            recipe = recipes.Recipe(chosen.name, chosen.configuration, chosen.values)  # without words about temporary folders
-            model = train(recipe, first, _FIRST_SHARE if stretches else 1, *_FIRST_TRAINING)
-            if stretches:
-                self._write_neighbors(second, stretches, self._load(model))
-                model = train(recipe, second, 1 - _FIRST_SHARE, *_SECOND_TRAINING, init=model)
-            yield model
+        first, second = workspace / "keys", workspace / "neighbors"
+        for number, (index, key) in enumerate(self._keys.items()):
+            _write_pair(first, f"{number}.png", self._source.read(index, index + 1)[0].pixels, key)
+        chosen = recipes.choose(first / "frames", target=first / "styled")
+        recipe = recipes.Recipe(chosen.name, chosen.configuration, chosen.values)  # without words about hidden folders
+        model = train(recipe, first, _FIRST_SHARE if stretches else 1, *_FIRST_TRAINING)
+        if not stretches:
+            return model
+        self._write_neighbors(second, stretches, self._load(model))
+        return train(recipe, second, 1 - _FIRST_SHARE, *_SECOND_TRAINING, init=model)
 
     def frames(self, model: Path) -> Iterator[np.ndarray]:
         """Correct the whole clip with a learned model and the propagated key frames."""

@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 import json
-import tempfile
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from vidgen.editing.stylization.propagation import Draw
-from vidgen.errors import Terminated
 from vidgen.media.color import to_uint8
 from vidgen.media.frames import FrameSource
 from vidgen.media.images import write_png
@@ -29,18 +26,17 @@ _SHIFTS = ((0, 0), (1, 3), (2, 1), (3, 2))
 """Rows and columns; each phase of the network's strides occurs once along each axis."""
 
 
-@contextmanager
-def learned_look(source: FrameSource, keys: Mapping[int, np.ndarray], *, steps: int, seed: int, **options: Any) -> Iterator[Path]:
-    """The model file of the look, which exists inside the `with` block; `options` are those of `train`."""
+def learned_look(
+    source: FrameSource, keys: Mapping[int, np.ndarray], folder: Path, *, steps: int, seed: int, **options: Any
+) -> Path:
+    """Learn the look in a folder, and return its model file there; `options` are those of `train`."""
     scale = min(1.0, (_MOST_PIXELS / (source.size[0] * source.size[1])) ** 0.5)
     size = round(source.size[0] * scale), round(source.size[1] * scale)
     crop = min(64, min(size) // 8 * 8)
-    with tempfile.TemporaryDirectory(prefix="vidgen-keyframes-") as temporary:
-        folder = Path(temporary)
-        for index, painting in keys.items():
-            for role, pixels in (("frames", source.read(index, index + 1)[0].pixels), ("styled", painting[..., :3])):
-                write_png(Path(folder, role, f"{index}.png"), resize_image(pixels, size))
-        yield trained_in(folder, _CONFIGURATION, [f"train.stretch={steps / _STEPS_OF_RECIPE}"], crop=crop, seed=seed, **options)
+    for index, painting in keys.items():
+        for role, pixels in (("frames", source.read(index, index + 1)[0].pixels), ("styled", painting[..., :3])):
+            write_png(Path(folder, role, f"{index}.png"), resize_image(pixels, size))
+    return trained_in(folder, _CONFIGURATION, [f"train.stretch={steps / _STEPS_OF_RECIPE}"], crop=crop, seed=seed, **options)
 
 
 def averaged_over_shifts(draw: Draw) -> Draw:
@@ -59,17 +55,33 @@ def averaged_over_shifts(draw: Draw) -> Draw:
     return averaged
 
 
-def trained_in(folder: Path, configuration: str | Recipe, sets: Sequence[str], *, crop: int, seed: int, **options: Any) -> Path:
-    """Train on the pairs in a temporary folder, and return the model file, which lies there too; `options` are those of `train`."""
+def trained_in(
+    folder: Path,
+    configuration: str | Recipe,
+    sets: Sequence[str],
+    *,
+    crop: int,
+    seed: int,
+    init: Path | None = None,
+    **options: Any,
+) -> Path:
+    """Train on the pairs in a folder, and return the model file, which lies there too; `options` are those of `train`.
+
+    A training that was interrupted in that folder goes on.
+    """
     from vidgen.models.weights.model_file import read_card
     from vidgen.models.weights.sharing import write_slim
     from vidgen.training.train import train
 
-    of_data = [f"data.root={json.dumps(str(folder))}", f"data.crop_width={crop}", f"data.crop_height={crop}"]
     run, model = folder / "run", folder / "look.safetensors"
-    try:
-        train(configuration, run, sets=[*of_data, f"train.seed={seed % 2**63}", "train.sample_every_steps=0", *sets], **options)
-    except (KeyboardInterrupt, Terminated) as error:  # their hint to resume names the temporary run
-        raise type(error)("nothing was written") from None
+    if model.is_file():
+        return model
+    root = f"data.root={json.dumps(str(folder))}"
+    if any(run.glob("checkpoints/step-*")):
+        train(None, run, sets=[root], resume=True, **options)
+    else:
+        of_data = [root, f"data.crop_width={crop}", f"data.crop_height={crop}"]
+        sets = [*of_data, f"train.seed={seed % 2**63}", "train.sample_every_steps=0", *sets]
+        train(configuration, run, sets=sets, init=init, overwrite=True, **options)
     write_slim(model, *read_card(run))
     return model

@@ -9,7 +9,7 @@ import { Refusal, post } from "./server.js";
 import { unmount } from "./timeline.js";
 import { $, busy, capitalized, coalesced, guarded, make, markChoice, onChoice, say, swatch } from "./ui.js";
 import { dot, outlined, spotlight } from "./view.js";
-import { downloadAnimation, watch } from "./watch.js";
+import { downloadFrom, watch } from "./watch.js";
 import { offerWipe, setWipe } from "./wipe.js";
 import { chooseTool, isWorking, readMap, route, saver, state, view } from "./workspace.js";
 
@@ -90,7 +90,7 @@ function showSettings() {
 }
 
 function gifButton({ side, width, height, weight }) {
-  const download = () => downloadAnimation(`loop/gif?side=${side}`, `${state.project.id}-${side}.gif`);
+  const download = () => downloadFrom(`loop/gif?side=${side}`, `${state.project.id}-${side}.gif`);
   const onclick = guarded(() => busy("Saving the GIF", saver.flush().then(download)));
   return make("button", { onclick }, `${width} × ${height}`, make("small", {}, `about ${weight}`));
 }
@@ -168,6 +168,10 @@ export const animate = {
   maps: "motion",
   load: readMap,
   saved: render,
+  reconnected() {
+    showStill();
+    return render();
+  },
   save: () => begin("loop"),
   canSave: () => !isWorking(),
   enter() {

@@ -10,16 +10,19 @@ import { learn } from "./learn.js";
 import { loop } from "./loop.js";
 import { result } from "./result.js";
 import { select } from "./select.js";
+import { NO_ANSWER } from "./server.js";
 import "./shortcuts.js";
 import { start } from "./start.js";
 import { street } from "./street.js";
 import { $, all, guarded, say } from "./ui.js";
-import { chooseTool, enter, modes, offers, openProject, route, saver, showGhosts, snap, state, tools, view } from "./workspace.js";
+import { chooseTool, enter, isWorking, modes, offers, refresh, rename, revisit, route, saver, showGhosts, snap, state, tools, view } from "./workspace.js";
 
 Object.assign(modes, { start, select, edit, animate, depth, loop, street, learn, check, result, draw });
 
 addEventListener("updated", () => {
   const { project, mode } = state;
+  $("title").textContent = project?.name ?? "";
+  document.title = [project?.name, "vidgen studio"].filter(Boolean).join(" – ");
   if (!project) return;
   const offered = offers();
   for (const tab of all("nav button")) {
@@ -59,11 +62,12 @@ $("clear").onclick = () => tools.grid && tools.step(() => tools.grid.ids.fill(UN
 $("help").onclick = () => $("shortcuts").showModal();
 $("home").onclick = guarded(() => enter("start"));
 $("save").onclick = guarded(() => state.mode.save());
+$("title").onclick = guarded(() => rename(state.project.id, state.project.name));
 
-const [wanted, mode, video] = location.hash.slice(1).split("/");
-try {
-  await (wanted === ":draw" ? enter("draw") : wanted ? openProject(wanted, mode, video) : enter("start"));
-} catch (error) {
-  if (!state.project) await guarded(enter)("start");
-  say(error.message, true);
-}
+addEventListener("reconnected", guarded(async () => {
+  if ($("status").textContent === NO_ANSWER) say("");
+  if (state.project && !isWorking()) await refresh();
+  await state.mode.reconnected?.();
+}));
+addEventListener("popstate", revisit);
+await revisit();

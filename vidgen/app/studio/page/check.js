@@ -1,23 +1,30 @@
 // The Check mode: how steady each video is, its findings on the timeline, and the fix for flicker.
 
+import { choose as chooseFiles, send, takeDrops } from "./files.js";
 import { begin } from "./jobs.js";
-import { read } from "./server.js";
+import { post, read } from "./server.js";
 import { play, position, seek } from "./timeline.js";
-import { $, capitalized, guarded, make } from "./ui.js";
+import { $, busy, capitalized, guarded, make, markChoice, onChoice } from "./ui.js";
 import { spotlight } from "./view.js";
-import { showCommand, watchVideo, watching } from "./watch.js";
+import { downloadFrom, showCommand, watchVideo, watching } from "./watch.js";
 import { setWipe } from "./wipe.js";
-import { announce, canBeChecked, enter, isWorking, reelOf, route, state, view } from "./workspace.js";
+import { announce, canBeChecked, enter, isWorking, reelOf, refresh, route, state, view } from "./workspace.js";
 
 const NUM_LANES = 2; // of findings above the thumbnails
 const LANE_PIXELS = 10;
-let checks = { videos: [], ranking: null };
+const QUESTIONS = {
+  kind: "This video is gray, or in the colors of a depth map. What does it hold? Each kind has its own scores.",
+  footage: "Maps are measured along the motion of the footage that they were made from.",
+};
+let checks = { videos: [], rankings: {}, reels: {}, outdated: [] };
 let chosen = null; // a reel
 let spotted = null; // the finding whose place is shown
 
 const checkOf = (id) => checks.videos.find((video) => video.id === id);
-const roundHalfToEven = (value) => (value % 2 === 0.5 ? value - 0.5 : Math.round(value)); // as the server does in its sentences
-const points = (video) => (video?.steadiness == null ? "–" : String(roundHalfToEven(video.steadiness)));
+const kindOf = ({ id }) => checks.reels[id]?.kind;
+const isReady = ({ id }) => !checks.reels[id]?.lacks;
+const rankingOf = (reel) => checks.rankings[kindOf(reel)];
+const points = (video) => video?.score ?? "–";
 const candidates = () => state.project.reels.filter(canBeChecked);
 
 async function spot(finding) {
@@ -58,53 +65,85 @@ function showScore() {
   const earlier = chosen.kind === "steadied" && checkOf(chosen.before);
   const score = found && make("b", { className: found.findings.length ? "" : "steady" }, points(found));
   const before = earlier ? [make("b", { className: "earlier" }, points(earlier)), "→"] : [];
-  $("score").replaceChildren(...(found?.steadiness == null ? [] : [...before, score, "of 100"]));
+  $("score").replaceChildren(...(found?.score ? [...before, score, found.unit] : []));
   $("conclusion").textContent = found?.conclusion.replace(/ Steadiness \d+ of 100\./, "") ?? "";
-  $("measure").hidden = Boolean(found);
-  const mayHelp = found?.findings.some(({ crops }) => !crops.length); // deflickering mends neither objects nor decay
-  $("fix").hidden = !mayHelp || (chosen.kind === "steadied" && !found.findings.some(({ remedy }) => remedy));
-  const isRanked = state.project.videos.length > 0 && checks.ranking;
-  if (!chosen.file) showCommand(isRanked ? checks.ranking.command : found?.command);
+  $("measure").hidden = Boolean(found) || !isReady(chosen);
+  $("fix").hidden = !found?.findings.some(({ remedy }) => remedy);
+  $("scores").hidden = !found;
+  const ranking = state.project.videos.length > 0 && rankingOf(chosen);
+  if (!chosen.file) showCommand((ranking || found)?.command);
 }
 
+function showKind() {
+  const { kind, lacks } = checks.reels[chosen.id] ?? {};
+  const areGivenMaps = !chosen.file && kind && kind !== "pictures";
+  $("question").textContent = QUESTIONS[lacks] ?? "";
+  $("kinds").hidden = Boolean(chosen.file);
+  markChoice($("kinds"), kind);
+  $("footage").hidden = !areGivenMaps;
+  $("footage").textContent = lacks ? "Drop their footage here" : "Drop other footage";
+  $("footage").classList.toggle("small", !lacks);
+}
+
+// Videos of the chosen one's kind come first, since scores of different kinds do not compare.
 function showRanking() {
   const unchecked = candidates().filter(({ id }) => !checkOf(id));
+  const isAlike = (reel) => kindOf(reel) === kindOf(chosen);
   const entry = (reel) => {
     const onclick = guarded(() => choose(reel).then(measure));
-    return make("button", { ariaPressed: reel.id === chosen.id, onclick }, reel.title, make("small", {}, points(checkOf(reel.id))));
+    const remark = isAlike(reel) ? points(checkOf(reel.id)) : (kindOf(reel) ?? "");
+    return make("button", { ariaPressed: reel.id === chosen.id, onclick }, reel.title, make("small", {}, remark));
   };
-  $("pair-offer").hidden = state.project.videos.length !== 2;
-  $("ranking").hidden = candidates().length < 2;
-  $("winner").textContent = checks.ranking?.conclusion ?? "";
-  $("ranks").replaceChildren(...[...checks.videos.map(({ id }) => reelOf(id)).filter(Boolean), ...unchecked].map(entry));
+  const reels = [...checks.videos.map(({ id }) => reelOf(id)).filter(Boolean), ...unchecked];
+  $("pair-offer").hidden = state.project.videos.length !== 2 || kindOf(chosen) !== "pictures";
+  $("ranking").hidden = reels.length < 2;
+  $("winner").textContent = checks.outdated.length ? "" : (rankingOf(chosen)?.conclusion ?? "");
+  $("ranks").replaceChildren(...reels.sort((a, b) => isAlike(b) - isAlike(a)).map(entry));
 }
 
 function choose(reel) {
   [chosen, spotted] = [reel, null];
   setWipe(reel.kind === "steadied" ? 50 : 0);
   const shown = watchVideo(reel);
+  showKind();
   showScore();
   showFindings();
   showRanking();
   return shown;
 }
 
-// Checks the chosen video, and all that were dropped with it.
+// Checks the chosen video, all of its kind that were dropped with it, and those whose scores no longer compare.
 function measure() {
-  if (state.mode !== check || isWorking()) return;
-  const isWanted = ({ id }) => id === chosen.id || id.startsWith("video-");
-  const videos = candidates().filter((reel) => isWanted(reel) && !checkOf(reel.id)).map(({ id }) => id);
+  if (state.mode !== check || isWorking() || !chosen || !isReady(chosen)) return;
+  const isWanted = (reel) => reel.id === chosen.id || (reel.id.startsWith("video-") && kindOf(reel) === kindOf(chosen));
+  const due = candidates().filter((reel) => isWanted(reel) && isReady(reel) && !checkOf(reel.id)).map(({ id }) => id);
+  const videos = [...due, ...checks.outdated];
   return videos.length && begin("checks", { videos });
 }
 
-async function load(video) {
+// Of several videos, maps come before their footage, and the best before the others.
+function firstShown(kind) {
+  if (!state.project.videos.length) return candidates().findLast(({ id }) => !id.startsWith("file-"));
+  const reels = [...checks.videos.map(({ id }) => reelOf(id)), ...candidates()].filter(Boolean);
+  return reels.find((reel) => (kind ? kindOf(reel) === kind : kindOf(reel) !== "pictures")) ?? reels[0];
+}
+
+async function load(video, kind) {
   const { ticket } = state;
-  const fresh = await read(route("checks"));
+  const fresh = await busy("Reading the videos", read(route("checks")));
   if (ticket !== state.ticket) return;
   checks = fresh;
-  const best = state.project.videos.length ? checks.videos[0]?.id : null;
-  await choose(candidates().find(({ id }) => id === (video ?? best)) ?? candidates().at(state.project.videos.length ? 0 : -1));
+  await choose(candidates().find(({ id }) => id === video) ?? firstShown(kind));
   announce("updated");
+}
+
+// Tells the server something about the chosen video, and checks it if nothing more is missing.
+async function tell(path, query) {
+  const { id } = chosen;
+  await post(route(`${path}?${new URLSearchParams(query)}`));
+  await refresh();
+  await load(id);
+  await measure();
 }
 
 export const check = {
@@ -115,8 +154,9 @@ export const check = {
     await measure();
   },
   finished({ kind, result }) {
-    const isFirstRanking = kind === "check" && state.project.videos.length > 0 && !checks.ranking;
-    return load(kind === "deflicker" && result.video ? result.video : isFirstRanking ? undefined : chosen?.id);
+    const isFirstRanking = kind === "check" && state.project.videos.length > 0 && chosen && !checks.videos.some((video) => kindOf(video) === kindOf(chosen));
+    if (!isFirstRanking) return load(kind === "deflicker" && result.video ? result.video : chosen?.id);
+    return load(undefined, kindOf(chosen));
   },
   marks() {
     const bar = (finding, place) => {
@@ -133,6 +173,14 @@ export const check = {
   },
 };
 
-$("to-learn").onclick = guarded(() => enter("learn"));
+const takeFootage = async (files) => tell("footage", { file: await send(route("files"), files) });
+const saveScores = (file) => guarded(() => busy("Saving", downloadFrom(`${file}?kind=${kindOf(chosen)}`, `${state.project.id}-${file}`)));
+
+onChoice($("kinds"), (kind) => tell(`checks/${chosen.id}/kind`, { kind }));
+$("footage").onclick = () => chooseFiles($("footage-file"), takeFootage);
+takeDrops($("footage"), takeFootage);
+$("save-table").onclick = saveScores("scores.csv");
+$("save-report").onclick = saveScores("report.html");
 $("measure").onclick = measure;
+$("to-learn").onclick = guarded(() => enter("learn"));
 $("fix").onclick = () => begin(`deflicker?${new URLSearchParams({ video: chosen.id })}`);

@@ -37,10 +37,12 @@ const render = coalesced(async () => {
 
 export const depth = {
   tool: "brush",
+  brush: 0.07,
   maps: "depth",
   load: readMap,
   show: render,
   saved: render,
+  reconnected: render,
   save: () => begin("loop"),
   canSave: () => !isWorking(),
   enter() {

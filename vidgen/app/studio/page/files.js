@@ -2,10 +2,10 @@
 
 import { hideProgress, showProgress } from "./jobs.js";
 import { NO_ANSWER, failure } from "./server.js";
-import { all, guarded, say } from "./ui.js";
+import { $, guarded, say } from "./ui.js";
 
-const targets = new Map(); // elements that take a drop, and what they do with it; null stands for the rest of the window
-
+const targets = new Map(); // elements that take a drop, and what they do with it
+const NEAR_PIXELS = 80; // a drop this near to a box goes into it
 const MAX_GIB = 8; // the server refuses more at once, but a browser only shows that answer after it has sent everything
 
 const isHidden = (name) => name.startsWith(".");
@@ -64,12 +64,25 @@ export function send(path, files) {
   }).finally(() => hideProgress(request));
 }
 
+// The box that a drop goes into, if any. The start page has only one, so all of it counts.
+function targetAt({ clientX: x, clientY: y }) {
+  if (document.querySelector("dialog[open]")) return undefined;
+  const distance = (box) => {
+    const { left, top, right, bottom } = box.getBoundingClientRect();
+    return box === $("dropzone") ? 0 : Math.hypot(Math.max(left - x, 0, x - right), Math.max(top - y, 0, y - bottom));
+  };
+  const near = [...targets.keys()].filter((box) => box.offsetParent && !box.disabled && distance(box) <= NEAR_PIXELS);
+  return near.sort((a, b) => distance(a) - distance(b))[0];
+}
+
 for (const kind of ["dragover", "dragleave", "drop"]) {
   addEventListener(kind, guarded(async (event) => {
     if (event.target.matches?.("dialog input") || !event.dataTransfer.types.includes("Files")) return;
-    event.preventDefault();
-    const target = [...targets.keys()].find((element) => element?.contains(event.target)) ?? null;
-    for (const zone of all(".drop")) zone.classList.toggle("over", kind === "dragover" && (target ? zone === target : zone.id === "dropzone"));
-    if (kind === "drop") await targets.get(target)(await filesOf(event.dataTransfer));
+    event.preventDefault(); // the browser would leave the page for the file
+    const target = targetAt(event);
+    for (const box of targets.keys()) box.classList.toggle("over", kind === "dragover" && box === target);
+    if (kind !== "drop") return;
+    if (target) await targets.get(target)(await filesOf(event.dataTransfer));
+    else say("Drop files into a dashed box. To open them as a new project, drop them on the start page.");
   }));
 }

@@ -51,22 +51,26 @@ export function progressOf({ kind, seconds, draft, progress: reported }) {
 
 export const stageOf = ({ what, seconds_left: left }) => `${what}${left ? `, ${duration(left)} left` : ""}`;
 
+const lost = (job) => ({ ...job, state: "failed", result: {}, draft: null, error: "The studio was restarted before the work was done." });
+const showFailure = (job, accept) => say(job.error, true, job.has_refused_loss && accept);
+const acceptLoss = () => begin("accept-loss");
+
 // Shows a job until it ends or the user goes elsewhere. Returns whether it succeeded.
-export async function follow(job, { poll, stop, isShown }) {
+export async function follow(job, { poll, stop, accept, isShown }) {
   while (job?.state === "running" && isShown()) {
     showProgress(poll, progressOf(job), stop);
     await sleep(POLL_MS);
     try {
-      job = await poll();
+      job = (await poll()) ?? lost(job);
     } catch (error) {
       if (isShown()) say(error.message, true); // the server may come back
     }
   }
   hideProgress(poll);
   if (!isShown()) return false;
-  if (job?.state === "stopped") say("Stopped.");
-  else if (job?.state !== "done") say(job?.error ?? "The studio was restarted before the work was done.", true);
-  return job?.state === "done";
+  if (job.state === "stopped") say("Stopped.");
+  else if (job.state === "failed") showFailure(job, accept);
+  return job.state === "done";
 }
 
 // Where the jobs lead that belong to no mode of their own.
@@ -91,7 +95,8 @@ const ENDINGS = {
 
 async function followProject() {
   const { project } = state;
-  const { kind } = project.job;
+  const { job: started } = project;
+  const { kind } = started;
   const isShown = () => state.project === project;
   const poll = async () => {
     const job = await read(`api/projects/${project.id}/job`);
@@ -101,10 +106,11 @@ async function followProject() {
     return job;
   };
   announce("updated");
-  const isDone = await follow(project.job, { poll, isShown, stop: () => post(`api/projects/${project.id}/stop`) });
+  const isDone = await follow(started, { poll, isShown, accept: acceptLoss, stop: () => post(`api/projects/${project.id}/stop`) });
   if (!isShown()) return;
   await refresh();
-  if (isShown()) await (isDone && ENDINGS[kind] ? ENDINGS[kind](project.job.result) : state.mode.finished?.(project.job));
+  const job = project.job ?? lost(started);
+  if (isShown()) await (isDone && ENDINGS[kind] ? ENDINGS[kind](job.result) : state.mode.finished?.(job));
 }
 
 const startFollowing = () => (following = busy(TITLES[state.project.job.kind], guarded(followProject)()));
@@ -146,7 +152,8 @@ addEventListener("opened", () => {
   $("sample").hidden = true;
   if (isWorking()) startFollowing();
 });
+addEventListener("shown", () => state.project.job?.state === "failed" && showFailure(state.project.job, acceptLoss));
 addEventListener("updated", () => {
-  for (const control of all("#track, #find button, #learn, #minutes, #layers button, #measure, #fix")) control.disabled = isWorking();
+  for (const control of all("#track, #find button, #learn, #minutes, #layers button, #measure, #fix, #kinds button, #footage")) control.disabled = isWorking();
 });
 $("learn").onclick = () => begin("learn", { minutes: Number($("minutes").value) });

@@ -9,9 +9,12 @@ import { setWipe } from "./wipe.js";
 import { isWorking, reelOf, refresh, remember, route, savedReels, state } from "./workspace.js";
 
 const LEAST_GAIN_DB = 0.2; // below this, the training warns too
+const LATEST = Symbol("the latest result");
 let change = null; // the server's description
 
 const results = () => savedReels().filter(({ kind }) => kind === "changed");
+// Results of earlier releases do not name their model.
+const isCurrent = ({ settings }) => change.learned && (settings.model ?? change.learned.number) === change.learned.number;
 const sentences = (lines) => lines.map((line) => capitalized(line).replace(/(?<![?.])$/, ".")).join(" ");
 
 // The original and the corrected side as reels; undefined for one that cannot be shown.
@@ -19,13 +22,14 @@ function sides() {
   const original = reelOf(change.source ?? "clip");
   if (!change.frames) return [original, reelOf(change.target)];
   const [own, corrected] = change.sides ?? [original];
-  return [{ ...own, title: original.title }, corrected && { ...corrected, title: `${corrected.frames} corrected frame${corrected.frames > 1 ? "s" : ""}` }];
+  return [{ ...own, pixel_aspect: original.pixel_aspect, title: original.title }, corrected && { ...corrected, title: `${corrected.frames} corrected frame${corrected.frames > 1 ? "s" : ""}` }];
 }
 
 function showSides() {
   const [original, corrected] = sides();
   $("sides").hidden = !corrected;
   if (!corrected) return;
+  $("sides").style.setProperty("--shape", (original.width * original.pixel_aspect) / original.height);
   const content = ({ url, frames, title }) => [make("img", { src: `${url}${Math.floor(frames / 2)}`, alt: "" }), title];
   $("side-before").replaceChildren(...content(original));
   $("side-after").replaceChildren(...content(corrected));
@@ -59,11 +63,12 @@ function showControls() {
   $("corrected").textContent = change?.source ? "Drop other corrections" : "Drop the corrected clip, or a few corrected frames";
   $("corrected").classList.toggle("small", Boolean(change?.source));
   $("training").hidden = !change?.source || Boolean(change.problem);
-  $("learn-change").textContent = change?.learned ? "Learn again" : "Learn the change";
+  $("learn-change").textContent = change?.is_stopped ? "Continue learning" : change?.learned ? "Learn again" : "Learn the change";
   $("learn-change").classList.toggle("primary", !change?.learned);
   $("change-progress").hidden = !isLearning;
   const progress = isLearning ? progressOf(job) : null;
-  $("change-stage").textContent = progress ? stageOf(progress) : "";
+  const isOnlyBackward = change?.learned_backward && !change.learned;
+  $("change-stage").textContent = progress ? stageOf(progress) : isOnlyBackward ? "This direction is not learned yet. Swap back for the earlier model." : "";
   if (progress?.total) $("change-progress").value = progress.done / progress.total;
   else $("change-progress").removeAttribute("value");
 }
@@ -73,7 +78,7 @@ function listResults(chosen) {
     const properties = { ariaPressed: reel === chosen, onclick: guarded(() => watchResult(reel)) };
     return make("button", properties, reel.title, make("small", {}, `of ${reelOf(reel.before)?.title ?? "a deleted clip"}`));
   };
-  $("changed").replaceChildren(...results().toReversed().map(entry));
+  $("changed").replaceChildren(...results().filter(isCurrent).toReversed().map(entry));
 }
 
 function watchResult(reel) {
@@ -90,7 +95,7 @@ function watchSides() {
   return corrected ? watch(corrected, original, ["Original", "Corrected"]) : watch(original);
 }
 
-// Fetches the plan, and plays a result, or else the two sides.
+// Fetches the plan, and plays a result of the present model, or else the two sides.
 async function load(video) {
   const { ticket } = state;
   const [fresh] = await busy("Comparing the clips", Promise.all([read(route("change")), refresh()]));
@@ -102,7 +107,7 @@ async function load(video) {
   $("problem").textContent = change.problem ?? "";
   showLearned();
   showControls();
-  const result = results().find(({ id }) => id === video);
+  const result = results().filter(isCurrent).findLast(({ id }) => video === LATEST || id === video);
   await (result ? watchResult(result) : watchSides());
 }
 
@@ -114,9 +119,10 @@ export const learn = {
     for (const name of ["reasons", "change-doubts", "problem"]) $(name).textContent = "";
     showControls();
     setWipe(50);
-    return load(video ?? results().at(-1)?.id);
+    return load(video ?? LATEST);
   },
   progressed: showControls,
+  reconnected: () => isWorking() || load(LATEST),
   finished: ({ result }) => load(result.video),
 };
 

@@ -1,8 +1,9 @@
 // Requests to the studio's server.
 
-import { guarded, say } from "./ui.js";
+import { coalesced, guarded, say, sleep } from "./ui.js";
 
 const SAVE_AFTER_MS = 400;
+const RETRY_MS = 1000;
 export const NO_ANSWER = "The studio does not answer. Is it still running in the terminal?";
 
 export class Refusal extends Error {} // an error that the server explained
@@ -14,11 +15,24 @@ export async function ask(path, { method = "GET", json, body } = {}) {
   try {
     answer = await fetch(path, options);
   } catch {
+    reconnect();
     throw new Error(NO_ANSWER);
   }
   if (answer.ok) return answer;
   throw failure(answer.status, await answer.text());
 }
+
+const askSession = () => fetch("api/session").then((answer) => answer.json()).catch(() => null);
+let session = askSession();
+
+// Waits until the server answers, and announces "reconnected" if it was away or is another one.
+export const reconnect = coalesced(async () => {
+  let [found, wasAway] = [await askSession(), false];
+  for (; !found; wasAway = true) found = await sleep(RETRY_MS).then(askSession);
+  if (!wasAway && found === (await session)) return;
+  session = found;
+  dispatchEvent(new Event("reconnected"));
+});
 
 export function failure(status, text) {
   let message = text;

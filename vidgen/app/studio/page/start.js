@@ -5,23 +5,26 @@ import { showForm } from "./forms.js";
 import { follow } from "./jobs.js";
 import { ask, post, read } from "./server.js";
 import { $, capitalized, guarded, icon, make, say } from "./ui.js";
-import { enter, openProject, state } from "./workspace.js";
+import { enter, openProject, rename, state } from "./workspace.js";
 
 const TITLES = {
   "generate-drive": "Generate a drive", keyframes: "Restyle a clip", sample: "Make variations", paint: "Painting to photo", "super-resolve": "Upscale",
 };
+const DATE = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
 const card = (title, text, action) => make("button", { onclick: guarded(action) }, make("strong", {}, title), make("p", {}, text));
 
-function projectCard({ id, name, error, busy, version }) {
+function projectCard({ id, name, changed, error, busy, version }) {
   const remove = guarded(async () => {
     if (!confirm(`Delete the project “${name}” with its saved videos?`)) return;
     await ask(`api/projects/${id}`, { method: "DELETE" });
     await showProjects();
   });
   const image = () => make("img", { src: `api/projects/${id}/frames/0?version=${version}`, alt: "", loading: "lazy" });
-  const content = error ? [error] : [image(), make("strong", {}, name), busy ? make("p", {}, "Working …") : ""];
+  const content = error ? [error] : [image(), make("strong", {}, name), make("p", {}, busy ? "Working …" : DATE.format(1000 * changed))];
   const open = make("button", { disabled: Boolean(error), onclick: guarded(() => openProject(id)) }, ...content);
-  return make("div", {}, open, make("button", { className: "delete", title: "Delete the project", onclick: remove }, icon("trash")));
+  const onclick = guarded(() => rename(id, name).then(showProjects));
+  const pencil = make("button", { className: "rename", title: "Rename the project", hidden: Boolean(error), onclick }, icon("rename"));
+  return make("div", {}, open, pencil, make("button", { className: "delete", title: "Delete the project", onclick: remove }, icon("trash")));
 }
 
 const showProjects = async () => $("projects").replaceChildren(...(await read("api/projects")).map(projectCard));
@@ -42,7 +45,8 @@ const showResults = guarded(async () => {
   $("results").replaceChildren(...results.map(resultCard));
   const poll = async () => (await read("api/pictures")).job;
   const stop = () => ask("api/commands", { method: "DELETE" });
-  if (job?.state !== "running" || !(await follow(job, { poll, stop, isShown: () => state.mode === start }))) return;
+  const accept = () => post("api/pictures/accept-loss").then(() => say("")).then(showResults);
+  if (job?.state !== "running" || !(await follow(job, { poll, stop, accept, isShown: () => state.mode === start }))) return;
   const { project } = (await poll()).result;
   if (project) return openProject(project, "street");
   await showResults();
@@ -59,12 +63,13 @@ export const start = {
     $("commands").replaceChildren(draw, ...commands.filter((command) => command !== drive && command.name !== "animate").map(commandCard));
     showResults();
   },
+  reconnected: showProjects,
   leave: () => $("results").replaceChildren(),
 };
 
 const open = async (files) => openProject(await send("api/drops", files));
 
-takeDrops(null, open);
+takeDrops($("dropzone"), open);
 $("choose").onclick = () => choose($("file"), open);
 $("choose-folder").onclick = () => choose($("folder"), open);
 for (const button of $("examples").children) {

@@ -8,6 +8,7 @@ import { enter, openFrame, showGhosts, state } from "./workspace.js";
 const WINDOW_PER_THUMBNAIL = 120; // pixels
 let playback = 0; // counts the starts and pauses
 let thumbnailsOf = null;
+let interrupted = null; // the reel whose playback a failed request has ended
 
 const numReady = ({ ready, frames }) => ready ?? frames;
 export const clipReel = () => ({ ...state.project.reels[0], show: openFrame });
@@ -23,6 +24,7 @@ export const seek = coalesced(async (wanted) => {
     await reel.show(index);
   } catch (error) {
     if (reel !== state.reel) return;
+    interrupted = state.isPlaying ? reel : interrupted;
     play(false);
     throw error;
   }
@@ -105,6 +107,11 @@ export function step(direction, toMark) {
 }
 
 addEventListener("entered", unmount);
+addEventListener("reconnected", () => {
+  const goesOn = state.reel && state.reel === interrupted && !state.reel.url.startsWith("api/drafts"); // its mode renders a draft again
+  interrupted = null;
+  if (goesOn) guarded(play)(true);
+});
 addEventListener("updated", () => {
   if (!state.project || !state.reel) return;
   showTime();

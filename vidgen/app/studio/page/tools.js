@@ -26,15 +26,17 @@ export class Tools {
     canvas.addEventListener("dblclick", () => this.close());
   }
 
-  open(grid) {
+  // An `earlier` history goes on if it ends with the same map.
+  open(grid, pixelAspect = 1, earlier = null) {
+    const goesOn = earlier && earlier.grid.ids.length === grid.ids.length && earlier.grid.ids.every((id, place) => id === grid.ids[place]);
     this.grid = grid;
-    this.history = new History(grid);
+    this.history = goesOn ? Object.assign(earlier, { grid }) : new History(grid);
     this.grabbed = null;
     this.corners = [];
     this.object = null;
     this.last = null;
     this.view.marks = [];
-    this.view.show(grid);
+    this.view.show(grid, pixelAspect);
   }
 
   choose(tool) {

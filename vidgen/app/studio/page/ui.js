@@ -31,7 +31,9 @@ export const icon = (name) => {
   return svg;
 };
 
-export function say(text, isBad = false) {
+// `accept()` is the answer to a refused loss, if the text is about one.
+export function say(text, isBad = false, accept = null) {
+  Object.assign($("accept"), { hidden: !accept, onclick: accept && guarded(accept) });
   $("status").textContent = text;
   $("status").classList.toggle("bad", isBad);
 }

@@ -62,13 +62,14 @@ export class View {
     new ResizeObserver(() => this.draw()).observe(canvas);
   }
 
-  show(grid) {
+  // The canvas is stretched by the width of a pixel, so that all places stay those of the stored frame.
+  show(grid, pixelAspect) {
     const isOther = !this.grid || this.grid.width !== grid.width || this.grid.height !== grid.height;
     this.grid = grid;
     this.map.width = grid.width;
     this.map.height = grid.height;
     const viewer = this.canvas.closest("#viewer");
-    viewer.style.setProperty("--shape", grid.width / grid.height);
+    viewer.style.setProperty("--shape", (pixelAspect * grid.width) / grid.height);
     viewer.classList.toggle("wide", grid.width > 1.4 * grid.height);
     if (isOther) [this.scale, this.x, this.y] = [1, 0, 0];
     this.refresh(grid.box);
@@ -104,8 +105,8 @@ export class View {
   // The grid position under a pointer.
   place(event) {
     const frame = this.canvas.getBoundingClientRect();
-    const unit = (frame.width / this.grid.width) * this.scale;
-    return { x: (event.clientX - frame.left) / unit + this.x, y: (event.clientY - frame.top) / unit + this.y };
+    const [across, down] = [(event.clientX - frame.left) / frame.width, (event.clientY - frame.top) / frame.height];
+    return { x: (across * this.grid.width) / this.scale + this.x, y: (down * this.grid.height) / this.scale + this.y };
   }
 
   inside({ x, y }) {

@@ -1,7 +1,7 @@
 // Plays a video of the server on the canvas, with what it was made from behind the wipe; and offers it for saving.
 
 import { Grid } from "./grid.js";
-import { ask } from "./server.js";
+import { ask, reconnect } from "./server.js";
 import { mount, play, seek } from "./timeline.js";
 import { $, busy, guarded, make, say } from "./ui.js";
 import { offerWipe } from "./wipe.js";
@@ -18,6 +18,13 @@ const COMPANIONS = {
 const ANIMATED_IMAGES = { gif: "Save GIF", webp: "Save WebP" };
 let offered = null;
 
+// An image does not say why it has failed, but the same request does.
+async function explain(url, index) {
+  reconnect();
+  await ask(url);
+  throw new Error(`Frame ${index} cannot be shown.`);
+}
+
 // The frames of a reel, fetched one after the other so that the server reads on instead of seeking.
 function framesOf(reel) {
   const kept = new Map();
@@ -28,7 +35,7 @@ function framesOf(reel) {
       const image = new Image();
       const loading = last.then(() => Object.assign(image, { src: `${reel.url}${index}` }).decode()).then(
         () => image,
-        () => Promise.reject(new Error(`Frame ${index} cannot be read. Is the studio still running?`)),
+        () => explain(image.src, index),
       );
       last = loading.catch(() => kept.delete(index));
       kept.set(index, loading);
@@ -54,7 +61,7 @@ export async function watch(after, before, names) {
     },
   };
   const isFirst = !state.reel;
-  if (!state.mode.maps) tools.open(new Grid(after.width, after.height));
+  if (!state.mode.maps) tools.open(new Grid(after.width, after.height), after.pixel_aspect ?? before?.pixel_aspect);
   mount(reel, isFirst || state.time >= (after.ready ?? after.frames) ? 0 : state.time);
   offerWipe(before && names);
   await seek(state.time);
@@ -64,7 +71,7 @@ export async function watch(after, before, names) {
 // A video of the project, with the buttons and the command that belong to it.
 export function watchVideo(reel) {
   const before = reelOf(reel.before);
-  const names = before?.has_maps ? ["Labels", "Street"] : reel.has_maps ? ["Drive", "Labels"] : ["Before", "After"];
+  const names = before?.has_maps === reel.has_maps ? ["Before", "After"] : reel.has_maps ? ["Drive", "Labels"] : ["Labels", "Street"];
   remember(reel.id);
   offer(reel);
   return watch(reel, before, names);
@@ -82,18 +89,18 @@ export function offer(reel) {
   $("steady").hidden = !canBeChecked(reel);
   const companion = (file) => link(file, { download: `${state.project.id}-${file}` }, COMPANIONS[file.slice(file.indexOf(".") + 1)]);
   const withSound = reel.has_sound && reel.file.endsWith(".mp4") ? [link(reel.file, { target: "_blank" }, "Play with sound")] : [];
-  const convert = (kind) => downloadAnimation(`reels/${reel.id}/${kind}`, reel.download.replace(/\w+$/, kind));
+  const convert = (kind) => downloadFrom(`reels/${reel.id}/${kind}`, reel.download.replace(/\w+$/, kind));
   const converter = ([kind, text]) => make("button", { value: kind, onclick: guarded(() => busy("Converting", convert(kind))) }, text);
   const converters = reel.has_maps ? [] : Object.entries(ANIMATED_IMAGES).map(converter);
   $("files").replaceChildren(...withSound, ...reel.companions.map(companion), ...converters);
 }
 
-export async function downloadAnimation(path, name) {
+export async function downloadFrom(path, name) {
   const answer = await ask(route(path));
   const href = URL.createObjectURL(await answer.blob());
   make("a", { href, download: name }).click();
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
-  say("Saved. The animation is in your downloads.");
+  say(`Saved. ${name} is in your downloads.`);
 }
 
 export function showCommand(command, isCurrent = true) {

@@ -5,6 +5,8 @@
 //   enter(video), leave()
 //   save()           what Save video does; canSave() tells whether there is anything
 //   progressed(job), finished(job)   while a job of the project runs, and after it
+//   reconnected()    after the server was restarted, which loses its drafts
+//   brush            the share of the frame's longer side that its brush covers at first
 //   load(index)      fetches a frame: { ids, under, version, photo }; show(frame) follows once it is on the canvas
 //   maps             the route under which painted maps are saved; saved(answer) follows each save
 //   changed(box)     during a stroke
@@ -15,8 +17,10 @@ import { Grid, UNKNOWN } from "./grid.js";
 import { Saver, ask, bytes, read } from "./server.js";
 import { costs, path } from "./snap.js";
 import { Tools } from "./tools.js";
-import { $, all, busy, say } from "./ui.js";
+import { $, all, busy, guarded, say } from "./ui.js";
 import { View } from "./view.js";
+
+const BRUSH_PIXELS = 16;
 
 export const modes = {};
 // `frame` is the one that is painted on; `reel` is what the timeline plays, and `time` its frame.
@@ -28,11 +32,13 @@ export const tools = new Tools(view, { changed: (box) => state.mode.changed?.(bo
 export const route = (rest) => `api/projects/${state.project.id}/${rest}`;
 export const announce = (event) => dispatchEvent(new Event(event));
 const mapRoute = () => route(`${state.mode.maps}/${state.frame}`);
+const histories = new Map(); // of the frame that each mode showed last, so that Undo still works after a look at another mode
+const brushSizes = new Map(); // as the user left them, by mode
 
 export const isWorking = () => state.project?.job?.state === "running";
 export const reelOf = (id) => state.project.reels.find((reel) => reel.id === id);
 export const savedReels = () => state.project.reels.filter(({ file }) => file);
-export const canBeChecked = ({ has_maps: hasMaps, frames }) => !hasMaps && frames > 1;
+export const canBeChecked = ({ frames }) => frames > 1;
 
 // The modes that fit what the project holds; `false` for those that have nothing to show yet.
 export function offers() {
@@ -46,36 +52,65 @@ export function offers() {
 }
 
 function firstMode() {
-  const { videos, has_maps: hasMaps, has_change: hasChange, spread, frames, painted } = state.project;
+  const { videos, has_maps: hasMaps, has_change: hasChange, spread, frames, painted, note } = state.project;
   if (hasChange && offers().learn) return "learn";
   if (videos.length) return "check";
-  if (hasMaps) return "street";
+  if (hasMaps) return note && frames > 1 && !savedReels().length ? "check" : "street"; // the note doubts that they show a street
   return spread ? "edit" : frames === 1 && !painted.length ? "animate" : "select";
 }
 
-export async function openProject(id, mode, video) {
+export async function openProject(id, mode, video, isRevisit = false) {
   await saver.flush();
   const project = await read(`api/projects/${id}`);
   state.mode.leave?.();
   Object.assign(state, { project, mode: {}, reel: null, isPlaying: false, frame: Math.min(project.frame, project.frames - 1) });
   for (const [name, version] of Object.entries(project.versions)) saver.versions.set(route(name), version);
+  histories.clear();
+  brushSizes.clear();
   announce("opened");
-  await enter(offers()[mode] === true ? mode : firstMode(), video);
-  if (project.job?.state === "failed") say(project.job.error, true);
+  await enter(offered(mode), video, isRevisit);
+  if (project === state.project) announce("shown");
+}
+
+const offered = (mode) => (offers()[mode] === true ? mode : firstMode());
+
+// Shows what the address names, after a reload or a step through the browser's history.
+export async function revisit() {
+  const [wanted, mode, video] = location.hash.slice(1).split("/");
+  for (const dialog of all("dialog")) dialog.close();
+  try {
+    if (wanted === ":draw" || !wanted) await enter(wanted ? "draw" : "start", mode, true);
+    else if (wanted === state.project?.id) await enter(offered(mode), video, true);
+    else await openProject(wanted, mode, video, true);
+  } catch (error) {
+    if (wanted !== state.project?.id) await guarded(enter)("start", undefined, true);
+    say(error.message, true);
+  }
+}
+
+export async function rename(id, name) {
+  const wanted = prompt("Name of the project", name)?.trim();
+  if (!wanted) return;
+  await ask(`api/projects/${id}/name`, { method: "PUT", json: { name: wanted } });
+  if (state.project?.id === id) await refresh();
 }
 
 // Fetches what a job may have changed.
 export async function refresh() {
   const { project } = state;
   const fresh = await read(`api/projects/${project.id}`);
-  for (const name of ["job", "spread", "learned", "films", "doubts", "overlooked", "reels", "classes", "outdated", "is_drive"]) project[name] = fresh[name];
+  for (const name of ["name", "job", "spread", "learned", "films", "doubts", "overlooked", "reels", "classes", "outdated", "is_drive"]) project[name] = fresh[name];
   announce("updated");
 }
 
-export async function enter(name, video) {
+// Each screen is a step of the browser's history, unless the user has come back to it.
+export async function enter(name, video, isRevisit = false) {
   await saver.flush();
   state.mode.leave?.();
   const mode = modes[name];
+  brushSizes.set(state.mode, tools.size);
+  const firstSize = mode.brush ? mode.brush * Math.max(state.project.width, state.project.height) : BRUSH_PIXELS;
+  tools.size = $("size").value = brushSizes.get(mode) ?? Math.ceil(firstSize);
   Object.assign(state, { mode, ticket: state.ticket + 1 });
   if (name === "start" || name === "draw") state.project = null;
   Object.assign(tools, { grid: null, gestures: mode.gestures ?? {}, outline: null, erased: UNKNOWN });
@@ -84,7 +119,8 @@ export async function enter(name, video) {
   document.body.dataset.mode = name;
   for (const element of all("[data-in]")) element.classList.toggle("shown", element.dataset.in.split(" ").includes(name));
   for (const button of all("nav button")) button.ariaPressed = button.dataset.mode === name;
-  $("title").textContent = state.project?.name ?? "";
+  const isNewScreen = !isRevisit && history.state !== addressOf();
+  if (isNewScreen) history.pushState(null, "");
   remember(video);
   say("");
   announce("entered");
@@ -94,12 +130,14 @@ export async function enter(name, video) {
   if (mode === state.mode && mode.load) await openFrame(state.frame);
 }
 
-// The address says what is shown, so that a reload shows it again.
-export function remember(video) {
+function addressOf(video) {
   const { mode } = document.body.dataset;
-  const parts = state.project ? [state.project.id, mode, video] : [mode === "draw" && ":draw"];
-  history.replaceState(null, "", `#${parts.filter(Boolean).join("/")}`);
+  const parts = state.project ? [state.project.id, mode, video] : mode === "draw" ? [":draw", video] : [];
+  return `#${parts.filter(Boolean).join("/")}`;
 }
+
+// The address says what is shown, so that a reload shows it again.
+export const remember = (video) => history.replaceState(addressOf(), "", addressOf(video));
 
 export async function openFrame(index) {
   const ticket = ++state.ticket;
@@ -112,7 +150,10 @@ export async function openFrame(index) {
   state.frame = state.time = index;
   saver.versions.set(mapRoute(), found.version);
   Object.assign(view, { original, photo: found.photo ?? original, ghosts: [] });
-  tools.open(new Grid(state.project.width, state.project.height, found.ids, found.under));
+  const { width, height, reels } = state.project;
+  const earlier = histories.get(state.mode);
+  tools.open(new Grid(width, height, found.ids, found.under), reels[0].pixel_aspect, earlier?.path === mapRoute() && earlier.history);
+  histories.set(state.mode, { path: mapRoute(), history: tools.history });
   state.mode.show?.(found);
   announce("updated");
   snap();

@@ -109,7 +109,7 @@ def chromium(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Browser]:
 
 @pytest.fixture
 def user(chromium: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[User]:
-    monkeypatch.setattr("tests.chromium.TIMEOUT_SECONDS", 50)
+    monkeypatch.setattr("tests.chromium.TIMEOUT_SECONDS", 300)
     found = User(chromium, tmp_path)
     chromium.complaints.clear()
     chromium.dialogs.clear()

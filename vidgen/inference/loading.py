@@ -22,7 +22,7 @@ from vidgen.models.conditions.settings import ConditionSettings
 from vidgen.models.scene.footage import Footage
 from vidgen.models.weights.checkpoints import find_files, find_weights
 from vidgen.models.weights.files import has_tensor
-from vidgen.system import config, durable, plugins, tuning
+from vidgen.system import config, durable, plugins
 
 if TYPE_CHECKING:
     from vidgen.models.runtime import Precision, Runtime
@@ -133,13 +133,12 @@ def _of_weights(
     pretrained: Mapping[str, Path] | None,
     compiler: str | None,
 ) -> Parts:
-    with tuning.importing("torch"):
-        from vidgen.inference.backends.pytorch import TorchBackend
-        from vidgen.models.runtime import Runtime
-        from vidgen.models.weights.model_file import ModelCard, fill
+    from vidgen.inference.backends.pytorch import TorchBackend
+    from vidgen.models.runtime import Runtime
+    from vidgen.models.weights.model_file import ModelCard, fill
 
-        found, file = find_weights(path, weights)
-        card = ModelCard.read(found.metadata, str(file))  # it imports the translators
+    found, file = find_weights(path, weights)
+    card = ModelCard.read(found.metadata, str(file))
     runtime = Runtime.choose(device, precision, threads)
     networks = card.networks_in_use(path, pretrained or {})
     for network in networks.values():

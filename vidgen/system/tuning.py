@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import atexit
 import gc
 import os
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
+from contextlib import suppress
+from typing import NoReturn
 
 from vidgen.system import cpus, heap
 
@@ -27,6 +29,9 @@ _is_tuned = False
 def tune_process() -> None:
     """Keep freed memory for the next frame, and let waiting threads sleep early. Call it before torch and NumPy are imported."""
     global _is_tuned
+    if not _is_tuned:
+        sys.meta_path.insert(0, _FreezingFinder())
+        atexit.register(gc.unfreeze)  # or some libraries report leaks
     _is_tuned = True
     heap.keep_freed_memory()
     if _chooses_waiting():
@@ -40,21 +45,35 @@ def is_tuned() -> bool:
     return _is_tuned
 
 
-@contextmanager
-def importing(library: str) -> Iterator[None]:
-    """Keep the garbage collector away from what the first import of a large library creates, in vidgen's own programs.
+class _FreezingFinder:
+    """Finds no module, but uses the first search for each to exempt all present objects from garbage collection.
 
-    Those objects live as long as the process. Searching them again and again takes a tenth of a short command.
+    What imports create lives as long as the process. Searching it again and again takes a sixth of the time of the imports.
     """
-    if not _is_tuned or library in sys.modules or not gc.isenabled():
-        yield
-        return
-    gc.disable()
-    try:
-        yield
-    finally:
-        gc.freeze()
-        gc.enable()
+
+    def __init__(self) -> None:
+        self._searched: set[str] = set()
+
+    def find_spec(self, name: str, path: object = None, target: object = None) -> None:
+        if name not in self._searched:
+            self._searched.add(name)
+            gc.freeze()
+
+
+def run_and_exit(program: Callable[[], int]) -> NoReturn:
+    """Exit with the code of a program, after its threads and exit handlers, but without a second of taking torch apart."""
+    codes: list[int] = []
+
+    def leave() -> None:
+        if codes:
+            for stream in filter(None, (sys.stdout, sys.stderr)):
+                with suppress(OSError):  # a closed pipe
+                    stream.flush()
+            os._exit(codes[0])
+
+    atexit.register(leave)  # the first handler runs last
+    codes.append(program())
+    sys.exit(codes[0])
 
 
 def tune_threads(num_threads: int) -> None:

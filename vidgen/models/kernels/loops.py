@@ -16,7 +16,6 @@ import torch
 from torch import Tensor
 
 from vidgen.models.kernels.formulas import FOR_NUMBERS
-from vidgen.system import tuning
 
 log = logging.getLogger(__name__)
 
@@ -42,8 +41,7 @@ class Kernel:
         arguments, num_threads = _for_numba(arguments), torch.get_num_threads()
         with _compiling:
             if self._compiled is None:
-                with tuning.importing("numba"):  # most of it is only imported with the first kernel
-                    self._compiled = _compiled(self._function, ((0, 1), *arguments))
+                self._compiled = _compiled(self._function, ((0, 1), *arguments))
         with ThreadPoolExecutor(num_threads, thread_name_prefix="vidgen-kernel") as pool:
             others = [pool.submit(self._compiled, (first, num_threads), *arguments) for first in range(1, num_threads)]
             self._compiled((0, num_threads), *arguments)

@@ -21,6 +21,8 @@ IMAGENET_MEAN, IMAGENET_DEVIATION = (0.485, 0.456, 0.406), (0.229, 0.224, 0.225)
 def fill(module: Module, tensors: Tensors, what: str, *, prefix: str = "") -> Module:
     """`module` with the tensors whose names begin with `prefix`, frozen. Others are ignored, but none of its own may be missing.
 
+    A module on the device "meta" takes the tensors themselves, which saves copying them.
+
     Raises:
         CheckpointError: tensors are missing or have another shape.
     """
@@ -36,7 +38,10 @@ def fill(module: Module, tensors: Tensors, what: str, *, prefix: str = "") -> Mo
     if missing or wrong:
         fault = f"{len(missing)} tensors are missing, such as {missing[0]}" if missing else wrong[0]
         raise CheckpointError(f"these are not the weights of {what}: {fault}")
-    module.load_state_dict(matching, strict=False)
+    is_hollow = any(value.is_meta for value in own.values())
+    if is_hollow:
+        matching = {name: value.to(own[name].dtype) for name, value in matching.items()}
+    module.load_state_dict(matching, strict=False, assign=is_hollow)
     return module.eval().requires_grad_(False)
 
 
@@ -95,15 +100,15 @@ class _EncoderBlock(nn.Module):
     def forward(self, tokens: Tensor) -> Tensor:
         attention = self.self_attention
         widen, activate, _, narrow = cast("Iterable[Any]", self.mlp)
-        projected = _linear(self.ln_1(tokens), attention.in_proj_weight, attention.in_proj_bias)
+        projected = linear(self.ln_1(tokens), attention.in_proj_weight, attention.in_proj_bias)
         queries, keys, values = projected.unflatten(-1, (3, attention.num_heads, -1)).permute(2, 0, 3, 1, 4)
         attended = F.scaled_dot_product_attention(queries, keys, values).transpose(1, 2).flatten(2)
-        tokens = tokens + _linear(attended, attention.out_proj.weight, attention.out_proj.bias)
-        hidden = activate(_linear(self.ln_2(tokens), widen.weight, widen.bias))
-        return tokens + _linear(hidden, narrow.weight, narrow.bias)
+        tokens = tokens + linear(attended, attention.out_proj.weight, attention.out_proj.bias)
+        hidden = activate(linear(self.ln_2(tokens), widen.weight, widen.bias))
+        return tokens + linear(hidden, narrow.weight, narrow.bias)
 
 
-def _linear(values: Tensor, weight: Tensor, bias: Tensor) -> Tensor:
+def linear(values: Tensor, weight: Tensor, bias: Tensor | None) -> Tensor:
     """`F.linear`, by oneDNN where that applies: on AMD's processors, it is twice as fast as MKL."""
     is_plain = torch.is_inference_mode_enabled() and not torch.is_autocast_enabled("cpu")
     if is_plain and values.is_cpu and values.dtype == torch.float32 and onednn.is_available():
@@ -125,6 +130,7 @@ def encoder_blocks(tensors: Tensors, prefix: str, names: Mapping[str, str], what
         hidden = renamed.get(f"{index}.mlp.0.weight")
         if hidden is None:
             raise CheckpointError(f"these are not the weights of {what}: block {index} is incomplete")
-        block = _EncoderBlock(hidden.shape[0], hidden.shape[1], eps)
+        with torch.device("meta"):
+            block = _EncoderBlock(hidden.shape[0], hidden.shape[1], eps)
         blocks.append(fill(block, renamed, what, prefix=f"{index}."))
     return nn.Sequential(*blocks)

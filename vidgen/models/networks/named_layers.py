@@ -8,7 +8,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from vidgen.models.networks.frozen import Tensors
+from vidgen.models.networks.frozen import Tensors, linear
 
 
 @dataclass(frozen=True)
@@ -47,7 +47,7 @@ class Layers:
 
     def linear(self, tokens: Tensor) -> Tensor:
         """This layer as a linear one, [...,C] -> [...,D]."""
-        return F.linear(tokens, self.weight, self.bias)
+        return linear(tokens, self.weight, self.bias)
 
     def norm(self, tokens: Tensor, eps: float = 1e-5) -> Tensor:
         """This layer as a layer normalization of [...,C]."""

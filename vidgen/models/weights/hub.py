@@ -98,6 +98,12 @@ def load_dinov2(path: Path) -> Dinov2Features:
         raise CheckpointError(f"{file}: {error}") from error
 
 
+def _build_dinov2(folder: Path) -> Dinov2Features:
+    from vidgen.models.networks.dinov2 import Dinov2Features
+
+    return offload(Dinov2Features(_tensors(folder)))
+
+
 def _build_resnet(folder: Path) -> ResNetFeatures:
     from vidgen.models.networks.resnet import ResNetFeatures
 
@@ -146,7 +152,7 @@ DINOV2 = Network(
     "facebook/dinov2-small",
     "ed25f3a31f01632728cabb09d1542f84ab7b0056",
     {WEIGHTS: "ae1e99fcefd534ed978cdeb8326f08030c96e28b7a81ffcbc98a857c84d14be1"},
-    build=load_dinov2,
+    build=_build_dinov2,
 )
 OWL_VIT = Network(
     "google/owlvit-base-patch32",

@@ -125,5 +125,5 @@ def _check_tensors(path: Path, state: Mapping[str, Tensor], growth: int = 1) -> 
     if total > growth * path.stat().st_size:
         raise CheckpointError(f"{path}: its tensors would take {total} bytes, more than the file contains; refused")
     for name, value in state.items():
-        if not torch.isfinite(value).all():
+        if value.numel() and not torch.stack(value.aminmax()).isfinite().all():
             raise CheckpointError(f"{path}: {name} holds values that are not finite")

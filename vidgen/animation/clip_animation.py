@@ -20,7 +20,7 @@ from vidgen.animation.cinemagraph.rendering import NUM_FRAMES
 from vidgen.animation.cinemagraph.steering import Steering, largest_side
 from vidgen.animation.clip_loop import MAX_LOOP_FRAMES, loop_clip
 from vidgen.animation.images import InputImage, Size, check_size, size_text
-from vidgen.animation.options import Shape, SingleImageOptions, Walk
+from vidgen.animation.options import Shape, SingleImageOptions, Walk, is_plain_loop
 from vidgen.animation.results import Animation, NativeFrames, Plan
 from vidgen.animation.still_part import MovingPart, exposed_like, find_moving_part, over_still
 from vidgen.animation.video_texture import training
@@ -114,11 +114,6 @@ def animate_like(
     return Animation(
         map(framing.of, frames), footage.frame_rate, original, num_frames, method=method, description=description, regions=regions
     )
-
-
-def is_plain_loop(walk: Walk, options: SingleImageOptions) -> bool:
-    """Whether a clip is looped with its own frames."""
-    return options.method == "auto" and walk.loop and walk.vary == "motion"
 
 
 def _variation(clip: FrameSource, walk: Walk, options: SingleImageOptions, part: MovingPart) -> Animation:

@@ -161,3 +161,8 @@ class Walk:
     def length(self, own: int = DEFAULT_FRAMES) -> int:
         """Number of frames, `own` by default."""
         return own if self.num_frames is None else self.num_frames
+
+
+def is_plain_loop(walk: Walk, options: SingleImageOptions) -> bool:
+    """Whether a clip is looped with its own frames."""
+    return options.method == "auto" and walk.loop and walk.vary == "motion"

@@ -74,6 +74,8 @@ def read_disparity(
     values = nearest_filled(values.clip(finite.min(), finite.max()), ~np.isnan(values))
     if abs(values.shape[1] * size[0] / (values.shape[0] * size[1]) - 1) > _ASPECT_TOLERANCE:
         raise InputError(f"{name}: {size_text(values.shape)} does not have the aspect ratio of the photo, {size_text(size)}")
+    if not isinstance(source, np.ndarray) and depth.is_own_disparity(Path(source)):
+        return resize_mask(values / np.iinfo(pixels.dtype).max, size)
     if not values.any():  # as that of a flat picture is saved
         log.warning("%s: is all black, so the photo is taken to be flat", name)
         return np.zeros(size, np.float32)

@@ -154,7 +154,7 @@ class Animate(Shaped, OneImage, Consent, ClipTask):
     def unused(self) -> Unused:
         """What the method for this source does not take."""
         from vidgen.animation import library
-        from vidgen.animation.clip_animation import is_plain_loop
+        from vidgen.animation.options import is_plain_loop
 
         yield from super().unused()
         walk, settings = self._walk(), self.settings()
@@ -233,7 +233,7 @@ class Animate(Shaped, OneImage, Consent, ClipTask):
     def _losses(self, suffix: str) -> tuple[list[str], list[str]]:
         """What an animation with this suffix lacks of its input, and the part of that which the method cannot keep."""
         from vidgen.animation import library
-        from vidgen.animation.clip_animation import is_plain_loop
+        from vidgen.animation.options import is_plain_loop
         from vidgen.media import film
         from vidgen.media.frames import open_source
         from vidgen.media.sinks import WITHOUT_ALPHA
@@ -369,16 +369,14 @@ class Animate(Shaped, OneImage, Consent, ClipTask):
 
     def _write_depth(self, path: Path, animation: Animation) -> None:
         """Write the estimated depth at the size of the source."""
-        import numpy as np
-
         from vidgen.animation.images import resize_mask
-        from vidgen.media import images
+        from vidgen.media.depth import encode_disparity
         from vidgen.media.frames import open_source
 
         if animation.estimate_depth is None:
             raise ConfigError("`save_depth`: depth is only estimated for the loop of a photo", hint="leave it out")
         disparity = resize_mask(animation.estimate_depth(), open_source(self.clip).size)
-        images.write_png(path, np.rint(255 * disparity).astype(np.uint8))
+        durable.write_bytes(path, encode_disparity(disparity))
 
 
 def animate_each(inputs: Sequence[str], out: str | None = None, **options: Any) -> dict[str, Any]:

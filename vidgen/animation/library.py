@@ -1,6 +1,7 @@
 """Functions for one image or a short clip: animation, samples, enlargement, harmonization, editing and paint-to-image.
 
 Images are paths or arrays, uint8 [H,W,3] or [H,W,4]; results are such arrays. Only trained models are written.
+What learns from an image or a clip is imported when it is used, since the loop of a photo needs none of it.
 """
 
 from __future__ import annotations
@@ -11,21 +12,17 @@ from collections.abc import Iterator
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from vidgen.animation import training
-from vidgen.animation.cache import run_folder
 from vidgen.animation.cinemagraph import rendering
 from vidgen.animation.cinemagraph.contents import PhotoContents
 from vidgen.animation.cinemagraph.framing import Framing, frame_around, largest_crop
 from vidgen.animation.cinemagraph.pointing import ADDED_MOVEMENTS
 from vidgen.animation.cinemagraph.regions import resize_regions
 from vidgen.animation.cinemagraph.steering import Steering, largest_side, steered_motion, steered_regions
-from vidgen.animation.clip_animation import animate_clip, animate_like, plan_clip
 from vidgen.animation.images import MAX_SIDE, InputImage, difference_mask, frozen, read_image, size_text
-from vidgen.animation.models import Patches, SingleImageModel, Trained
 from vidgen.animation.options import Purpose, Shape, SingleImageOptions, Walk
 from vidgen.animation.results import Animation, Plan
 from vidgen.animation.weather import add_weather
@@ -37,6 +34,9 @@ from vidgen.media.imaging.weather import FALLING, Weather
 from vidgen.media.masks import read_mask
 from vidgen.media.sources import ArraySource
 from vidgen.models.networks import patches
+
+if TYPE_CHECKING:
+    from vidgen.animation.models import SingleImageModel, Trained
 
 log = logging.getLogger(__name__)
 
@@ -135,6 +135,8 @@ def _animate(
             )
         if like is not None:
             raise ConfigError(f"`like`: needs a photo to animate, but {name} is a clip")
+        from vidgen.animation.clip_animation import animate_clip
+
         clip = source if isinstance(source, ArraySource) else open_source(name, allow_truncated=allow_truncated)
         return animate_clip(clip, walk, options, steering, rate or None)
     if walk.vary != "motion":
@@ -143,6 +145,8 @@ def _animate(
     if image.opacity is not None:
         log.info("%s: transparent parts are shown on white", image.name)
     if like is not None:
+        from vidgen.animation.clip_animation import animate_like
+
         animation = animate_like(image, like, walk, options, steering, allow_truncated=allow_truncated)
         return replace(animation, frame_rate=rate or animation.frame_rate)
     if not is_walk(walk, options, steering):
@@ -288,6 +292,9 @@ def plan(source: PictureLike, purpose: Purpose, options: SingleImageOptions = DE
     Raises:
         InputError: the source cannot be read, or is too small.
     """
+    from vidgen.animation import training
+    from vidgen.animation.clip_animation import plan_clip
+
     if purpose == "animation" and is_clip(source):
         return plan_clip(open_source(str(source)), walk, options)
     image = _at_work(read_image(source), purpose, options)
@@ -306,6 +313,9 @@ def prepare(image: PictureLike, purpose: Purpose, options: SingleImageOptions = 
         InputError: the image cannot be read, or is too small.
         ConfigError: the options do not fit it, or the model was trained on another image.
     """
+    from vidgen.animation.cache import run_folder
+    from vidgen.animation.models import Patches
+
     picture = read_image(image)
     if not options.trains:
         return Patches(picture, max_side=options.side(purpose, max(picture.size)))
@@ -315,6 +325,9 @@ def prepare(image: PictureLike, purpose: Purpose, options: SingleImageOptions = 
 
 
 def _trained(picture: InputImage, folder: Path, purpose: Purpose, options: SingleImageOptions) -> Trained:
+    from vidgen.animation import training
+    from vidgen.animation.models import Trained
+
     if folder.exists() and not folder.is_dir():
         raise ConfigError(f"model {paths.display(folder)}: expected a run folder, found a file")
     if (folder / "run" / "checkpoints").is_dir():  # the layout of version 0.1

@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from vidgen.animation.budget import ScalePlan, TrainingPlan
 from vidgen.animation.cinemagraph.motion import PhotoMotion
 from vidgen.animation.images import size_text
 from vidgen.media import film
@@ -26,6 +25,8 @@ from vidgen.media.sinks import WITHOUT_ALPHA, is_folder, open_sink, suffix_of
 
 if TYPE_CHECKING:
     from torch import Tensor
+
+    from vidgen.animation.budget import ScalePlan, TrainingPlan
 
 log = logging.getLogger(__name__)
 

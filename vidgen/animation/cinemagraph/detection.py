@@ -27,7 +27,7 @@ _COLOR_REACH_EXTENTS = 0.04
 """Outlines are refined by the colors within this distance, a little more than a patch."""
 _SPECK_EXTENTS = 0.001
 _NUM_MEAN_FIELD_STEPS = 3
-_NUM_COLOR_SAMPLES = 10_000
+_NUM_COLOR_SAMPLES = 3000
 _LAB_WEIGHTS = np.array([1, 2, 2], np.float32)
 """8-bit Lab overstates lightness."""
 

@@ -157,3 +157,33 @@ def test_nothing_is_added_for_quick_objects_or_long_absences():
     absent[1:-1] = 0
     assert np.array_equal(bridged(quick), quick > 0)
     assert np.array_equal(bridged(absent), absent > 0)
+
+
+def panned_sign(count, step):
+    """The camera pans over a wall with a sign, class 1."""
+    wall, ids = texture(96, 320).copy(), np.zeros((96, 320), np.uint8)
+    wall[36:60, 150:190], ids[36:60, 150:190] = (
+        np.random.default_rng(0).integers(0, 2, (6, 10, 1)).repeat(4, 0).repeat(4, 1) * 255,
+        1,
+    )
+    return (np.stack([image[:, step * index :][:, :200] for index in range(count)]) for image in (wall, ids))
+
+
+@pytest.mark.mostly_long
+@pytest.mark.parametrize("step", [3, 0])
+@pytest.mark.parametrize("lost", [np.s_[6:], np.s_[:-6], np.s_[2:-2]], ids=["ends early", "starts late", "long gap"])
+def test_an_object_is_followed_through_the_frames_that_its_mask_lacks(lost, step):
+    frames, whole = panned_sign(MAX_GAP_FRAMES + 8, step)
+    maps = whole.copy()
+    maps[lost] = 0
+    masks = BridgedMasks(scene_of(maps, frames), Selection((1,)), Selection())
+    found = np.stack([masks(index) for index in range(len(maps))])
+    assert found[whole > 0].all()
+    assert found.sum(axis=(1, 2)).max() <= 1.5 * whole[0].sum()
+
+
+def test_an_object_that_is_gone_is_not_followed():
+    frames, maps = panned_sign(12, 0)
+    frames[4:], maps[4:] = texture(96, 320)[:, :200], 0
+    masks = BridgedMasks(scene_of(maps, frames), Selection((1,)), Selection())
+    assert not any(masks(index).any() for index in range(4, 12))

@@ -1,8 +1,9 @@
-"""The masks of an object that is to be hidden, without the short gaps that trackers and detectors leave.
+"""The masks of an object that is to be hidden, without the gaps that trackers and detectors leave.
 
 An area ends where the next frame's mask does not cover it, and starts where the last frame's did not. An end is joined to the
 next start of about its size nearby, and the frames between them get both shapes on a straight path. An area that only moves
-quickly ends and starts again at once, so nothing is added for it.
+quickly ends and starts again at once, so nothing is added for it. An end or a start without a partner is followed
+through the frames that still show it.
 """
 
 from __future__ import annotations
@@ -10,22 +11,21 @@ from __future__ import annotations
 import math
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 
 import cv2
 import numpy as np
 
 from vidgen.media.imaging.areas import connected_to
 from vidgen.media.imaging.cuts import are_unrelated
-from vidgen.media.imaging.masks import Component, components, grown
+from vidgen.media.imaging.masks import components, grown
 from vidgen.models.scene.edits import Selection
+from vidgen.models.scene.following import MIN_COVERED_SHARE, Area, follow
 from vidgen.models.scene.store import Scene
 
 MAX_GAP_FRAMES = 30
-"""About a second. An object that is missing for longer is taken to be out of view."""
+"""About a second. An object that is missing for longer is not taken to move in a straight line."""
 _MAX_HELD_FRAMES = 3
 """A gap at either end of the clip has only one side, whose shape stays in place."""
-_MIN_COVERED_SHARE = 0.75
 _MIN_RETURNING_SHARE = 0.5
 """Of the area that ended."""
 _SIDES_PER_FRAME, _MAX_SIDES = 1.5, 3
@@ -34,21 +34,8 @@ _DRIFT_SIDES_PER_FRAME, _MAX_DRIFT_SIDES = 0.05, 0.5
 """A path is not quite straight, so its shapes grow toward the middle of the gap."""
 _MIN_PIXELS, _MAX_AREAS = 4, 200
 """These bound the work for noisy maps."""
-
-
-@dataclass(frozen=True, eq=False)
-class _Area:
-    index: int
-    shape: Component
-    num_pixels: int
-
-    @property
-    def center(self) -> np.ndarray:
-        return np.asarray(self.shape.box.reshape(2, 2).mean(axis=0))
-
-    @property
-    def side(self) -> float:
-        return math.sqrt(self.num_pixels)
+_MIN_FOLLOWED_SHARE = 0.1
+"""Of the largest area. A smaller one is likely a speck of a segmenter, which a fixed camera would show forever."""
 
 
 class BridgedMasks:
@@ -63,9 +50,14 @@ class BridgedMasks:
 
     def __init__(self, scene: Scene, selection: Selection, parts: Selection) -> None:
         self._scene, self._selection, self._parts = scene, selection, parts
-        self._bridges: dict[int, list[tuple[_Area, _Area]]] = defaultdict(list)
+        self._bridges: dict[int, list[tuple[Area, Area]]] = defaultdict(list)
+        self._followed: dict[int, list[tuple[Area, np.ndarray]]] = defaultdict(list)
         self.max_pixels = 0
-        self._find_gaps()
+        ends, starts = self._find_gaps()
+        # The boxes of faces and plates are tracked beyond their detections already, and may end on the background.
+        if scene.has_frames and set(selection.classes).isdisjoint(parts.classes):
+            self._follow(ends, range(scene.num_frames))
+            self._follow(starts, range(scene.num_frames)[::-1])
 
     def __call__(self, index: int) -> np.ndarray:
         """The mask of a frame, bool [H,W]."""
@@ -77,6 +69,8 @@ class BridgedMasks:
             # A much larger start has joined a neighbor, whose shape does not belong on this path.
             for area in (end, start) if _MIN_RETURNING_SHARE * start.num_pixels <= end.num_pixels else (end,):
                 _stamp(mask, area.shape.mask, center, math.ceil(drift * area.side))
+        for area, center in self._followed.get(index, ()):
+            _stamp(mask, area.shape.mask, center, math.ceil(_DRIFT_SIDES_PER_FRAME * area.side))
         return mask
 
     def _labeled(self, index: int) -> np.ndarray:
@@ -86,30 +80,45 @@ class BridgedMasks:
             mask |= connected_to(grown(mask, 2) & parts, parts)
         return mask
 
-    def _find_gaps(self) -> None:
-        ends: list[_Area] = []
-        last_shown: list[_Area] = []
-        before, mask_before = list[_Area](), np.zeros(self._scene.size, bool)
+    def _find_gaps(self) -> tuple[list[Area], list[Area]]:
+        """Build the bridges, and return the ends and the starts that have none."""
+        ends: list[Area] = []
+        lone_ends: list[Area] = []
+        lone_starts: list[Area] = []
+        last_shown: list[Area] = []
+        before, mask_before = list[Area](), np.zeros(self._scene.size, bool)
         for index in range(self._scene.num_frames):
             mask = self._labeled(index)
             shapes = sorted(components(mask, _MIN_PIXELS), key=lambda shape: -shape.num_pixels)[:_MAX_AREAS]
-            areas = [_Area(index, shape, shape.num_pixels) for shape in shapes]
+            areas = [Area(index, shape, shape.num_pixels) for shape in shapes]
+            lone_ends += self._large([end for end in ends if index - end.index > MAX_GAP_FRAMES + 1])
             ends = [end for end in ends if index - end.index <= MAX_GAP_FRAMES + 1] + _uncovered(before, mask)
             if areas:
                 self.max_pixels = max(self.max_pixels, areas[0].num_pixels)
+                starts = _uncovered(areas, mask_before)
                 if last_shown:
-                    ends = self._join(ends, _uncovered(areas, mask_before), last_shown[0].index)
+                    ends, starts = self._join(ends, starts, last_shown[0].index)
                 else:
                     self._hold(areas, range(index))
+                lone_starts += self._large(starts) if index else []
                 last_shown = areas
             before, mask_before = areas, mask
         if last_shown:
             self._hold(last_shown, range(last_shown[0].index + 1, self._scene.num_frames))
+        return self._large(lone_ends + ends), self._large(lone_starts)
 
-    def _join(self, ends: Sequence[_Area], starts: Sequence[_Area], last_shown: int) -> list[_Area]:
-        """Bridge from some ends to the starts of a frame, and return the ends that stay open."""
-        joined: set[_Area] = set()
-        continued: set[_Area] = set()
+    def _large(self, areas: Sequence[Area]) -> list[Area]:
+        return [area for area in areas if area.num_pixels >= _MIN_FOLLOWED_SHARE * self.max_pixels]
+
+    def _follow(self, areas: Sequence[Area], indices: range) -> None:
+        for index, area, center in follow(areas, indices, self._scene.neighbor, self):
+            self._followed[index].append((area, center))
+
+    def _join(self, ends: Sequence[Area], starts: Sequence[Area], last_shown: int) -> tuple[list[Area], list[Area]]:
+        """Bridge from some ends to the starts of a frame, and return those of both that stay open."""
+        joined: set[Area] = set()
+        continued: set[Area] = set()
+        reached: set[Area] = set()
         for _, _, end, start in sorted(_candidates(ends, starts, last_shown), key=lambda pair: pair[:2]):
             if end in joined or start in continued:
                 continue
@@ -120,9 +129,10 @@ class BridgedMasks:
                 for index in gap:
                     self._bridges[index].append((end, start))
             joined.add(end)
-        return [end for end in ends if end not in joined]
+            reached.add(start)
+        return [end for end in ends if end not in joined], [start for start in starts if start not in reached]
 
-    def _hold(self, areas: Sequence[_Area], gap: range) -> None:
+    def _hold(self, areas: Sequence[Area], gap: range) -> None:
         if 0 < len(gap) <= _MAX_HELD_FRAMES and not self._is_cut(areas[0].index, gap[0]):
             for index in gap:
                 self._bridges[index] += [(area, area) for area in areas]
@@ -132,18 +142,18 @@ class BridgedMasks:
         return self._scene.has_frames and are_unrelated(self._scene.neighbor(first), self._scene.neighbor(second))
 
 
-def _uncovered(areas: Sequence[_Area], mask: np.ndarray) -> list[_Area]:
-    return [area for area in areas if mask[area.shape.window][area.shape.mask].mean() < _MIN_COVERED_SHARE]
+def _uncovered(areas: Sequence[Area], mask: np.ndarray) -> list[Area]:
+    return [area for area in areas if mask[area.shape.window][area.shape.mask].mean() < MIN_COVERED_SHARE]
 
 
-def _candidates(ends: Sequence[_Area], starts: Sequence[_Area], last_shown: int) -> Iterator[tuple[bool, float, _Area, _Area]]:
+def _candidates(ends: Sequence[Area], starts: Sequence[Area], last_shown: int) -> Iterator[tuple[bool, float, Area, Area]]:
     """Yield each pair that may be one object, after whether frames lie between them, and their distance."""
     centers, sizes = np.reshape([start.center for start in starts], (-1, 2)), np.array([start.num_pixels for start in starts])
     for end in ends if starts else ():
         steps = starts[0].index - end.index
         sides = _SIDES_PER_FRAME * steps if end.index == last_shown else min(_SIDES_PER_FRAME * steps, _MAX_SIDES)
         distances = np.linalg.norm(centers - end.center, axis=1)
-        share = _MIN_COVERED_SHARE if steps == 1 else _MIN_RETURNING_SHARE
+        share = MIN_COVERED_SHARE if steps == 1 else _MIN_RETURNING_SHARE
         for place in np.flatnonzero((distances <= sides * end.side) & (sizes >= share * end.num_pixels)).tolist():
             yield steps > 1, distances[place], end, starts[place]
 

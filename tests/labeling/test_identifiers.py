@@ -11,6 +11,7 @@ from tests.animation.moving_scenes import texture
 from tests.labeling.test_objects import TABLE
 from tests.labeling.test_words import KINDS, ColorDetector, boxes, film
 from vidgen.errors import InputError
+from vidgen.labeling import search
 from vidgen.labeling.detections import FrameDetection
 from vidgen.labeling.identifier_search import _may_be_face
 from vidgen.labeling.identifiers import FACE, PLATE
@@ -204,6 +205,13 @@ def face_at(left):
 @pytest.mark.parametrize("lefts", [(20, 300, 120, 220, 20), (20, 200, 200, 200, 20)], ids=["time lapse", "held frames"])
 def test_faces_that_leap_between_keyframes_are_covered(lefts):
     maps = film(list(map(face_at, lefts)))
+    masks = open_source(vidgen.edit("clip.mkv", blur="faces")["labeled"]["faces"]["output"], kind="labels")
+    assert all(mask.pixels[classes > 0].all() for mask, classes in zip(masks, maps, strict=True))
+
+
+def test_a_face_that_shows_only_between_two_keyframes_is_covered(monkeypatch):
+    monkeypatch.setattr(search, "find_jumps", lambda _: [])  # as if something had uncovered it bit by bit
+    maps = film([boxes(face=A_FACE) for _ in range(2)] + [face_at(300)] * 3 + [boxes(face=A_FACE) for _ in range(2)])
     masks = open_source(vidgen.edit("clip.mkv", blur="faces")["labeled"]["faces"]["output"], kind="labels")
     assert all(mask.pixels[classes > 0].all() for mask, classes in zip(masks, maps, strict=True))
 

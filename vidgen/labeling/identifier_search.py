@@ -15,6 +15,7 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
+from vidgen.labeling.box_tracking import covers
 from vidgen.labeling.clip_detector import SURE_SCORE, ClipDetector
 from vidgen.labeling.crops import Box
 from vidgen.labeling.detections import FrameDetection
@@ -90,6 +91,16 @@ def detect_identifiers(detector: ClipDetector, kind: Identifier, index: int) -> 
         unmatched=[owner for owner in unmatched if owner.length >= _MIN_OWNER_PIXELS],
         estimated=heads + [head for head in small if head not in heads],
     )
+
+
+def shows_others(detector: ClipDetector, kind: Identifier, index: int, boxes: Sequence[np.ndarray]) -> bool:
+    """Tell from the whole frame alone, which is quick, whether it may show a face or plate besides those in some boxes."""
+    owners = _detect_owners(detector, kind, index)
+    seen = [one for one in detector.detect(kind.phrase, index) if _is_plausible(one, kind, owners, detector)]
+    known = [FrameDetection(kind.phrase, index, 1, tuple(box.tolist())) for box in boxes]
+    if any(not any(covers(box, one) for box in boxes) for one in seen):
+        return True
+    return any(owner.length >= _MIN_OWNER_PIXELS for owner in unmatched_owners(owners, known))
 
 
 def _detect_owners(detector: ClipDetector, kind: Identifier, index: int) -> list[FrameDetection]:

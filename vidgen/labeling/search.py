@@ -15,7 +15,7 @@ from vidgen.labeling.belongings import belongings_of
 from vidgen.labeling.box_tracking import BoxTrack, BoxTracker, covers, tighten
 from vidgen.labeling.clip_detector import SURE_SCORE, ClipDetector
 from vidgen.labeling.detections import FrameDetection
-from vidgen.labeling.identifier_search import detect_identifiers
+from vidgen.labeling.identifier_search import detect_identifiers, shows_others
 from vidgen.labeling.jumps import find_jumps
 from vidgen.labeling.painted import frame_label
 from vidgen.labeling.qualifiers import has_color, prominence
@@ -76,7 +76,7 @@ class Search:
         """
         shots = self._split_between_photos(parts)
         regular = self._track(f"looking for {query.name}", shots, self._regular_keyframes, functools.partial(self._detect, query))
-        further = self._track_across_jumps(query, regular)
+        further = self._track_between(query, regular)
         tracks: list[BoxTrack] = []
         for shot in shots:
             found = [*regular[shot], *further.get(shot, ())]
@@ -100,28 +100,38 @@ class Search:
                 tracker = BoxTracker(frames, shot.start, self._jumps)
                 for index in keyframes_of(shot):
                     tracker.update(index, detect(index))
-                    for kind in self._planned_kinds:  # while the frame's candidates are at hand
-                        self._identifiers(kind, index)
                     report(next(num_done))
                 tracks[shot] = tracker.tracks
         return tracks
 
-    def _track_across_jumps(self, query: Query, regular: Mapping[range, Sequence[BoxTrack]]) -> dict[range, list[BoxTrack]]:
-        """Track what the regular tracks leave uncovered. They only get tighter: more keyframes would end a lost track sooner."""
-        shots = [shot for shot in regular if len(self.keyframes(shot)) > len(self._regular_keyframes(shot))]
-        if not shots:
-            return {}
+    def _track_between(self, query: Query, regular: Mapping[range, Sequence[BoxTrack]]) -> dict[range, list[BoxTrack]]:
+        """Track what the regular tracks leave uncovered beside jumps, and halfway between keyframes, where someone may pass by.
+
+        They only get tighter: more keyframes would end a lost track sooner.
+        """
+        kind = query.identifier
+        assert kind is not None
+        keyframes = {shot: self.keyframes(shot) for shot in regular}
+        halfway = {(first + second) // 2 for indices in keyframes.values() for first, second in itertools.pairwise(indices)}
+        halfway.difference_update(*keyframes.values())
         tracks = defaultdict(list)
         for track in itertools.chain(*regular.values()):
             for index in track.boxes:
                 tracks[index].append(track)
 
+        def frames_of(shot: range) -> list[int]:
+            return [index for index in shot if index in halfway or index in keyframes[shot]]
+
         def uncovered(index: int) -> list[FrameDetection]:
+            if index in halfway and not shows_others(self._detector, kind, index, [track.boxes[index] for track in tracks[index]]):
+                return []
             found = self._detect(query, index)
-            tighten(tracks[index], index, found)
+            if index not in halfway:
+                tighten(tracks[index], index, found)
             return [one for one in found if not any(covers(track.boxes[index], one) for track in tracks[index])]
 
-        return self._track(f"looking for {query.name} where frames jump", shots, self.keyframes, uncovered)
+        shots = [shot for shot in regular if len(frames_of(shot)) > len(self._regular_keyframes(shot))]
+        return self._track(f"looking for {query.name} between keyframes", shots, frames_of, uncovered) if shots else {}
 
     @functools.cached_property
     def _jumps(self) -> set[int]:
@@ -269,6 +279,8 @@ class Search:
             found = self._in_colors(query, self._without_weak(query, self._without_lookalikes(query, index)))
         else:
             seen = self._identifiers(query.identifier, index)
+            for kind in self._planned_kinds if query.uses_boxes else ():  # while the frame's candidates are at hand
+                self._identifiers(kind, index)
             found = [*seen.detected, *(seen.estimated if query.uses_boxes else ())]
         return [replace(one, name=query.name) for one in found if not query.is_plural or self._prominence(query, one) > 0]
 

@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 import pytest
 
-from tests.maps import BOX, HEIGHT, POLE, STRAY, WALL, WIDTH, depth_of, panning
+from tests.maps import BOX, HEIGHT, POLE, SPEED, STRAY, WALL, WIDTH, depth_of, panning
 from vidgen.editing.map_steadying import labels
 from vidgen.editing.map_steadying.depth import steadied_depth
 from vidgen.editing.map_steadying.labels import steadied_labels
@@ -36,6 +36,22 @@ def test_a_stray_class_goes_and_a_missed_pole_returns():
     assert set(np.unique(steady)) == {WALL, POLE, BOX}
     assert (steady[7][IDS[7] == POLE] == POLE).mean() > 0.9
     assert np.array_equal(run(steadied_labels, spoiled, strength=0), spoiled)
+
+
+def test_a_place_that_takes_another_wrong_class_in_each_frame_keeps_no_rare_one():
+    """No class wins there, and the rare one has a few votes."""
+    spoiled = IDS.copy()
+    for index, wrong in enumerate([40, 41, STRAY, 42, STRAY, 43, 44, STRAY, 45, 46], 1):
+        spoiled[index, 4:12, 100 - SPEED * index : 110 - SPEED * index] = wrong
+    assert np.array_equal(run(steadied_labels, spoiled), IDS)
+
+
+def test_a_small_thing_that_outruns_the_flow_stays():
+    maps, footage = IDS.copy(), FOOTAGE.copy()
+    for index in range(len(maps)):
+        place = np.s_[index, 66:69, 4 + 10 * index : 7 + 10 * index]
+        maps[place], footage[place] = STRAY, 255
+    assert np.array_equal(run(steadied_labels, maps, footage), maps)
 
 
 def test_a_pole_that_the_flow_misses_is_neither_eaten_nor_doubled():

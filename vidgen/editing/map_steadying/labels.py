@@ -1,11 +1,14 @@
 """Steadies label maps by a vote of the frames around each, so no id appears that they do not have.
 
-1. Each neighbor votes for the class that it has at the end of a pixel's trajectory, with the trust in that trajectory.
-2. Flow often misses thin things. If a neighbor has as much of a class nearby as it lacks here, that class has only moved: the vote
-   goes to the pixel's own class, and the trajectory ends.
-3. A region that the neighbors outvote is removed as a whole.
-4. In other regions, a pixel takes a class that wins the vote and has votes from both sides. Thin and small things give up no single
-   pixels, so a pole is never cut in two.
+The frames before vote with their steadied maps, as vid2vid warps its own last result. So a decision lasts, and what has been
+removed gives no support to the next speck of its class.
+
+1. A pixel is disputed if the frame before or after has another class there. Only those pixels are followed further.
+2. Each frame votes for the class at the end of the pixel's trajectory, with the trust in that trajectory.
+3. Flow often misses thin things. If the next frame of a side has as much of a class nearby as it lacks here, that class has only
+   moved, and the votes of that side go to the pixel's own class.
+4. A pixel takes a class that wins the vote clearly, with votes from both sides.
+5. A region that is outvoted is removed as a whole. Where no class wins, its surroundings close over it.
 """
 
 from __future__ import annotations
@@ -15,52 +18,83 @@ from collections.abc import Iterable, Iterator, Sequence
 import cv2
 import numpy as np
 
-from vidgen.editing.map_steadying.trajectories import CELLS_PER_HEIGHT, NEARBY_CELLS, Neighbor, linked, neighbors, trust_at, windows
+from vidgen.editing.map_steadying.trajectories import (
+    CELLS_PER_HEIGHT,
+    NEARBY_CELLS,
+    Side,
+    Station,
+    followed,
+    linked,
+    pulled_by_pixels,
+    sides,
+    windows,
+)
+from vidgen.media.imaging.masks import nearest_filled
 
 RADIUS = 4
 """Frames on each side. What lasts longer is no flicker."""
+_FADING = 0.85
+"""Of a vote, with each further frame."""
+_OWN_WEIGHT, _MIN_SIDE_WEIGHT = 2, 0.6
+"""In sure votes of the next frame: that of a pixel's own class, and what another class needs from each side."""
+_MAJORITY, _MIN_EVIDENCE = 1.5, 0.25
+"""A region goes if its votes against are so many times those for it, and so much more for each pixel."""
 _THIN_SHARE = 1 / 4
 """A thing is thin or small where its class covers less of what is nearby."""
-_MIN_EVIDENCE = 0.25
-"""The weight of votes for a pixel below which they count as none."""
 
 
 def steadied_labels(maps: Iterable[np.ndarray], footage: Iterable[np.ndarray], strength: float = 1) -> Iterator[np.ndarray]:
     """Yield the steadied ids of each map; `strength` scales the votes of the neighbors."""
     for past, center, future in windows(linked(maps, footage), RADIUS):
-        others = list(neighbors(past, center, future))
-        yield _voted(center.values, others, strength) if len(others) > 1 else center.values
+        around = list(sides(past, center, future).values())
+        if sum(map(len, around)) > 1:
+            center.values = _voted(center, around, strength)
+        yield center.values
 
 
-def _voted(ids: np.ndarray, others: Sequence[Neighbor], strength: float) -> np.ndarray:
-    seen = [other.nearest() for other in others]
-    disputed = np.flatnonzero(np.logical_or.reduce([each != ids for each in seen]))
+def _voted(center: Station, around: Sequence[Side], strength: float) -> np.ndarray:
+    ids = center.values
+    adjacent = (pulled_by_pixels(there.values, step.flow) for (step, there), *_ in around)
+    disputed = np.flatnonzero(np.logical_or.reduce([each != ids for each in adjacent]))
     if not disputed.size:
         return ids
-    rows, columns = np.divmod(disputed, ids.shape[1])
-    own, votes = ids.take(disputed), np.stack([each.take(disputed) for each in seen])
-    weights = np.float32(strength) * trust_at(others, rows, columns, ids.shape)
-    offsets = np.array([other.offset for other in others])
-    sides = [side for side in (offsets < 0, offsets > 0) if side.any()]
+    own, (rows, columns) = ids.take(disputed), np.divmod(disputed, ids.shape[1])
+    votes, trusts = zip(*(followed(center, side, rows, columns) for side in around), strict=True)
+    nearby = _Nearby(ids, rows, columns, np.concatenate([side[0] for side in votes]))
 
-    nearby = _Nearby(ids, rows, columns, votes[votes != own])
-    support, weights = _without_shifts(nearby, own, votes, weights, offsets)
-    is_removed = _in_outvoted_regions(ids, disputed, support, weights)
-    is_thin = nearby.shares[nearby.bins(own)] < _THIN_SHARE
-    resistance = np.where(is_removed, -1, np.where(is_thin, np.inf, 1 + support.sum(axis=0)))
+    # The weights of the votes for each pixel's own class, for that of its region, and against both.
+    for_pixel, for_region, against_region = np.zeros((3, len(own)), np.float32)
+    against = []
+    for side, trust in zip(votes, trusts, strict=True):
+        weights = trust * (strength * _FADING ** np.arange(len(side), dtype=np.float32))[:, None]
+        contrary = weights * (side != own)
+        total, dissent = weights.sum(axis=0), contrary.sum(axis=0)
+        moved, is_thin = _moved_share(nearby, own, side[0])
+        for_region += total - dissent * (1 - moved)
+        against_region += dissent * (1 - moved)
+        stays = 1 - moved * is_thin  # the outlines of large things may be corrected by a shift
+        for_pixel += total - dissent * stays
+        against.append(contrary * stays)
+    is_removed = _in_outvoted_regions(ids, disputed, for_region, against_region)
 
-    open_ = np.flatnonzero(weights.sum(axis=0) > resistance)
-    votes, weights, own = votes[:, open_], weights[:, open_], own[open_]
-    best, most = own, resistance[open_]
-    for candidate in votes:
-        won = weights * (votes == candidate)
-        has_both_sides = np.logical_and.reduce([won[side].sum(axis=0) > _MIN_EVIDENCE for side in sides])
-        total = np.where(has_both_sides, won.sum(axis=0), 0)
-        wins = (total > most) & (candidate != own)
-        best, most = np.where(wins, candidate, best), np.where(wins, total, most)
+    resistance = np.where(is_removed, 0, _OWN_WEIGHT + for_pixel)
+    open_ = np.flatnonzero(sum(side.sum(axis=0) for side in against) > resistance)
+    ballots = [(side[:, open_], weights[:, open_]) for side, weights in zip(votes, against, strict=True)]
     result = ids.copy()
-    result.put(disputed[open_], best)
-    return result
+    result.put(disputed[open_], _winners(own[open_], resistance[open_], ballots))
+    is_vacant = np.zeros(ids.shape, bool)
+    is_vacant.put(disputed[is_removed & (result.take(disputed) == own)], True)
+    return nearest_filled(result, ~is_vacant)
+
+
+def _winners(own: np.ndarray, resistance: np.ndarray, ballots: Sequence[tuple[np.ndarray, np.ndarray]]) -> np.ndarray:
+    """Return the class of each of N pixels, given the votes of each side and their weights, [K,N] both."""
+    best, most = own, resistance
+    for candidate in np.concatenate([votes for votes, _ in ballots]):
+        won = np.stack([(weights * (votes == candidate)).sum(axis=0) for votes, weights in ballots])
+        total = won.sum(axis=0) * (won.min(axis=0) > _MIN_SIDE_WEIGHT)
+        best, most = np.where(total > most, candidate, best), np.maximum(total, most)
+    return best
 
 
 class _Nearby:
@@ -80,7 +114,7 @@ class _Nearby:
         areas = self.counts(self._offsets(ids[::2, ::2]) + y // cell * self._grid[1] + x // cell).reshape(len(self._classes), -1)
         self.shares = (areas / areas.sum(axis=0).clip(1)).ravel()
 
-    def bins(self, classes: np.ndarray, which: np.ndarray | slice = slice(None)) -> np.ndarray:
+    def bins(self, classes: np.ndarray, which: np.ndarray) -> np.ndarray:
         """Return the bin of a class at each of some disputed pixels."""
         bins: np.ndarray = self._offsets(classes) + self._cells[which]
         return bins
@@ -95,25 +129,17 @@ class _Nearby:
         return np.searchsorted(self._classes, classes) * (self._grid[0] * self._grid[1])
 
 
-def _without_shifts(
-    nearby: _Nearby, own: np.ndarray, votes: np.ndarray, weights: np.ndarray, offsets: np.ndarray
-) -> tuple[np.ndarray, np.ndarray]:
-    """Split the weights [K,N] into those for the own class and those against it. Each side begins with its nearest frame."""
-    support, against = weights * (votes == own), np.zeros_like(weights)
-    own_bins, on_track = nearby.bins(own), np.ones_like(weights[0])
-    for index, vote in enumerate(votes):
-        if abs(offsets[index]) == 1:
-            on_track[:] = 1
-        differ = np.flatnonzero(vote != own)
-        ours, theirs = own_bins[differ], nearby.bins(vote[differ], differ)
-        lost, gained = nearby.counts(ours), nearby.counts(theirs)
-        # Of the two classes, the rarer one is the thing that may have moved over the other.
-        is_ours = nearby.shares[ours] < nearby.shares[theirs]
-        moved = np.where(is_ours, gained[ours] / lost[ours], lost[theirs] / gained[theirs]).clip(max=1)
-        weight = weights[index, differ] * on_track[differ]
-        support[index, differ], against[index, differ] = weight * moved, weight * (1 - moved)
-        on_track[differ] *= 1 - moved
-    return support, against
+def _moved_share(nearby: _Nearby, own: np.ndarray, votes: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Return how far each vote of an adjacent frame differs only since a thing has moved, and whether that thing is thin."""
+    moved, is_thin = np.zeros(len(own), np.float32), np.zeros(len(own), bool)
+    differ = np.flatnonzero(votes != own)
+    ours, theirs = nearby.bins(own[differ], differ), nearby.bins(votes[differ], differ)
+    lost, gained = nearby.counts(ours), nearby.counts(theirs)
+    # Of the two classes, the rarer one is the thing that may have moved over the other.
+    shares = nearby.shares[ours], nearby.shares[theirs]
+    moved[differ] = np.where(shares[0] < shares[1], gained[ours] / lost[ours], lost[theirs] / gained[theirs]).clip(max=1)
+    is_thin[differ] = np.minimum(*shares) < _THIN_SHARE
+    return moved, is_thin
 
 
 def _in_outvoted_regions(ids: np.ndarray, disputed: np.ndarray, support: np.ndarray, against: np.ndarray) -> np.ndarray:
@@ -121,8 +147,8 @@ def _in_outvoted_regions(ids: np.ndarray, disputed: np.ndarray, support: np.ndar
     regions = _regions(ids)
     areas, region_of = np.bincount(regions.ravel()), regions.take(disputed)
     num_undisputed = areas - np.bincount(region_of, minlength=len(areas))
-    pro, contra = (np.bincount(region_of, weights.sum(axis=0), len(areas)) for weights in (support, against))
-    is_outvoted: np.ndarray = contra > pro + len(support) * num_undisputed + _MIN_EVIDENCE * areas
+    pro, contra = (np.bincount(region_of, weights, len(areas)) for weights in (support, against))
+    is_outvoted: np.ndarray = contra > _MAJORITY * (pro + RADIUS * num_undisputed) + _MIN_EVIDENCE * areas
     return is_outvoted[region_of]
 
 

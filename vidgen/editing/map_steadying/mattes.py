@@ -7,7 +7,16 @@ from collections.abc import Iterable, Iterator, Sequence
 import cv2
 import numpy as np
 
-from vidgen.editing.map_steadying.trajectories import CELLS_PER_HEIGHT, NEARBY_CELLS, Neighbor, linked, neighbors, trust_at, windows
+from vidgen.editing.map_steadying.trajectories import (
+    CELLS_PER_HEIGHT,
+    NEARBY_CELLS,
+    Neighbor,
+    linked,
+    neighbors,
+    pulled_by_pixels,
+    trust_at,
+    windows,
+)
 
 RADIUS = 3
 _SLACK_SHARE = 1 / 250
@@ -26,7 +35,7 @@ def steadied_mattes(maps: Iterable[np.ndarray], footage: Iterable[np.ndarray], s
 
 
 def _median(alpha: np.ndarray, others: Sequence[Neighbor], strength: float) -> np.ndarray:
-    seen = [other.nearest() for other in others]
+    seen = [pulled_by_pixels(other.station.values, other.flow) for other in others]
     disputed = np.flatnonzero(np.logical_or.reduce([each != alpha for each in seen]))
     own, square = alpha.take(disputed), np.ones((2 * max(1, round(_SLACK_SHARE * len(alpha))) + 1,) * 2, np.uint8)
     votes = np.stack([each.take(disputed) for each in seen])

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from itertools import pairwise
+from itertools import accumulate, pairwise, takewhile
 from typing import Any, TypeVar
 
 import cv2
@@ -26,6 +26,8 @@ CELLS_PER_HEIGHT, NEARBY_CELLS = 32, 5
 """Where the flow misses a thing, it is looked for within a twelfth of the height, which covers the parallax of a roadside pole."""
 _COLOR_LEVELS = 16
 """The difference in color at which a match has 60 % of its weight. Noise and compression stay well below it."""
+_POINTS_PER_ROW = 1024
+"""OpenCV samples a list of points only in the shape of an image."""
 
 
 @dataclass
@@ -42,6 +44,10 @@ class Station:
     colors: np.ndarray
     forward: FlowField | None = None
     backward: FlowField | None = None
+
+
+Side = list[tuple[FlowField, Station]]
+"""The frames before or after one, the nearest first, each with the step that leads into it."""
 
 
 @dataclass(frozen=True)
@@ -63,20 +69,29 @@ class Neighbor:
         """Pull its map, which has the size of the flow, onto the center."""
         return _pulled(self.station.values, self.flow)
 
-    def nearest(self) -> np.ndarray:
-        """Pull its map, of any size, onto the center by whole pixels."""
-        height, width = self.station.values.shape
-        scale: Any = (width / self.trust.shape[1], height / self.trust.shape[0], 0, 0)
-        steps = cv2.multiply(self.flow, scale, dtype=cv2.CV_16S)
-        return _pulled(self.station.values, cv2.resize(steps, (width, height), interpolation=cv2.INTER_NEAREST), cv2.INTER_NEAREST)
+
+def pulled_by_pixels(values: np.ndarray, flow: np.ndarray) -> np.ndarray:
+    """Pull a map of any size back along a flow, by whole pixels."""
+    height, width = values.shape
+    scale: Any = (width / flow.shape[1], height / flow.shape[0], 0, 0)
+    steps = cv2.multiply(flow, scale, dtype=cv2.CV_16S)
+    return _pulled(values, cv2.resize(steps, (width, height), interpolation=cv2.INTER_NEAREST), cv2.INTER_NEAREST)
 
 
 _NO_MAP: Any = None
 _LIKENESS = np.exp(-0.5 * np.square(np.arange(256, dtype=np.float32) / _COLOR_LEVELS))
 
 
+def _sampled(image: np.ndarray, places: np.ndarray, interpolation: int = cv2.INTER_LINEAR) -> np.ndarray:
+    return cv2.remap(image, places, _NO_MAP, interpolation, borderMode=cv2.BORDER_REPLICATE)
+
+
 def _pulled(image: np.ndarray, flow: np.ndarray, interpolation: int = cv2.INTER_LINEAR) -> np.ndarray:
-    return cv2.remap(image, flow, _NO_MAP, interpolation | cv2.WARP_RELATIVE_MAP, borderMode=cv2.BORDER_REPLICATE)
+    return _sampled(image, flow, interpolation | cv2.WARP_RELATIVE_MAP)
+
+
+def _likeness(colors: np.ndarray, others: np.ndarray) -> np.ndarray:
+    return cv2.LUT(cv2.cvtColor(cv2.absdiff(colors, others), cv2.COLOR_RGB2GRAY), _LIKENESS)
 
 
 def linked(
@@ -119,17 +134,38 @@ def windows(items: Iterable[Item], radius: int) -> Iterator[tuple[list[Item], It
         yield advance()
 
 
+def sides(past: Sequence[Station], center: Station, future: Sequence[Station]) -> dict[int, Side]:
+    """Return the frames of a window that belong to the shot of its center, by their direction in time, -1 or 1."""
+    steps = {
+        -1: [(here.backward, there) for here, there in pairwise([center, *past])],
+        1: [(here.forward, there) for here, there in pairwise([center, *future])],
+    }
+    in_shot: dict[int, Any] = {direction: list(takewhile(lambda step: step[0], side)) for direction, side in steps.items()}
+    return {direction: side for direction, side in in_shot.items() if side}
+
+
 def neighbors(past: Sequence[Station], center: Station, future: Sequence[Station]) -> Iterator[Neighbor]:
-    """Yield the frames of a window that belong to the shot of its center."""
-    for direction, stations in ((-1, past), (1, future)):
-        path = None
-        for distance, (here, there) in enumerate(pairwise([center, *stations]), 1):
-            step = here.forward if direction > 0 else here.backward
-            if step is None:
-                break
-            path = step if path is None else _chained(path, step)
-            difference = cv2.cvtColor(cv2.absdiff(_pulled(there.colors, path.flow), center.colors), cv2.COLOR_RGB2GRAY)
-            yield Neighbor(direction * distance, there, path.flow, cv2.LUT(difference, _LIKENESS) * path.confidence)
+    """Follow all pixels of a frame into the others of its window and shot."""
+    for direction, side in sides(past, center, future).items():
+        paths = accumulate((step for step, _ in side), _chained)
+        for distance, (path, (_, there)) in enumerate(zip(paths, side, strict=True), 1):
+            trust = path.confidence * _likeness(_pulled(there.colors, path.flow), center.colors)
+            yield Neighbor(direction * distance, there, path.flow, trust)
+
+
+def followed(center: Station, side: Side, rows: np.ndarray, columns: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Follow some pixels of a map through one side. Return the values that they meet and the trust in those, [K,N] both."""
+    shape = -(-len(rows) // _POINTS_PER_ROW), _POINTS_PER_ROW
+    scale = np.tile(np.divide(center.values.shape, center.colors.shape[:2])[::-1].astype(np.float32), (_POINTS_PER_ROW, 1))
+    places = (np.dstack([np.resize(each.astype(np.float32), shape) for each in (columns, rows)]) + 0.5) / scale - 0.5
+    colors, sure = _sampled(center.colors, places), np.ones(shape, np.float32)
+    values, trusts = [], []
+    for step, there in side:
+        sure *= _sampled(step.confidence, places)
+        places += _sampled(step.flow, places)
+        values.append(_sampled(there.values, (places + 0.5) * scale - 0.5, cv2.INTER_NEAREST).ravel())
+        trusts.append((sure * _likeness(_sampled(there.colors, places), colors)).ravel())
+    return np.stack(values)[:, : len(rows)], np.stack(trusts)[:, : len(rows)]
 
 
 def _chained(path: FlowField, step: FlowField) -> FlowField:

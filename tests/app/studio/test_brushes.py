@@ -56,7 +56,15 @@ def test_a_stroke_shifts_the_depth_under_it_and_no_other(monkeypatch):
     strokes = np.full((60, 120), UNKNOWN, np.uint8)
     strokes[:, :40], strokes[:, 80:] = 1, 3
     depth = corrected_depth(PhotoContents(np.full((60, 120, 3), 90, np.uint8)), strokes)
-    assert depth[30, [15, 60, 105]].tolist() == pytest.approx([0.6 * 255, 0.4 * 255, 0], abs=2)
+    assert depth[30, [15, 60, 105]].tolist() == pytest.approx([0.6, 0.4, 0], abs=0.01)
+
+
+def test_a_thin_stroke_has_the_strength_of_its_brush(monkeypatch):
+    monkeypatch.setattr(PhotoContents, "disparity", np.full((360, 640), 0.4, np.float32))
+    strokes = np.full((360, 640), UNKNOWN, np.uint8)
+    strokes[:, 316:324] = 1
+    depth = corrected_depth(PhotoContents(np.full((360, 640, 3), 90, np.uint8)), strokes)
+    assert depth[180, [290, 320, 350]].tolist() == pytest.approx([0.4, 0.6, 0.4], abs=0.01)
 
 
 @pytest.mark.long

@@ -11,6 +11,7 @@ from tests.app.studio import test_jobs_in_browser
 from tests.app.studio.test_jobs import flickering
 from tests.app.studio.test_page_in_browser import draw, floor, reach, saved
 from tests.chromium import is_downloaded, until
+from tests.evaluation.metrics import test_letterbox
 from tests.media.test_planning import video
 from tests.media_clips import smooth_frames, write_clip
 from tests.training.test_recipes import write_maps
@@ -78,11 +79,10 @@ def test_a_drop_beside_its_box_goes_into_it_and_opens_no_project(user, tmp_path)
 
 def test_videos_of_different_rates_are_ranked_as_by_the_command_and_saved(user, tmp_path):
     lake = flickering(0)[0]
-    slow = [np.uint8(lake * (1 - 0.04 * (time % 2))) for time in range(12)]
-    fast = [np.uint8(lake * (1 - 0.025 * abs(time % 8 - 4))) for time in range(48)]  # a stronger pulse, in smaller steps
+    slow = [np.uint8(lake * (1 - 0.015 * (time % 2))) for time in range(12)]
+    fast = [np.uint8(lake * (1 - 0.01 * abs(time % 8 - 4))) for time in range(48)]  # a stronger pulse, in smaller steps
     clips = [
-        write_clip(tmp_path / f"{name}.mkv", frames, time_base=Fraction(1, len(frames)))
-        for name, frames in {"fast": fast, "slow": slow}.items()
+        test_letterbox.saved(tmp_path / f"{name}.mkv", frames, len(frames)) for name, frames in (("fast", fast), ("slow", slow))
     ]
     user.drop(*clips)
     user.sees("winner.textContent", "check")
@@ -136,7 +136,7 @@ def test_a_refused_loss_can_be_accepted_and_its_error_goes_with_its_project(user
         user.click("#save")
         return user.complaint()
 
-    assert refused().endswith("would lose its further video track")
+    assert refused().endswith("clip.mkv: films/001.mp4 would lose its further video track")
     user.click("#home")
     user.click("#projects .delete")
     user.sees("!projects.children.length", "start")

@@ -162,7 +162,7 @@ class Jobs:
             reservation = ExitStack()
             reservation.enter_context(durable.lock(self._lock_path(project)))
             job = self._jobs[project] = Job(kind, work=work, allows_loss=allows_loss)
-        threading.Thread(target=self._run, args=(job, work, reservation), name="vidgen-studio-job", daemon=True).start()
+        threading.Thread(target=self._run, args=(project, job, work, reservation), name="vidgen-studio-job", daemon=True).start()
         return job.describe()
 
     def accept_loss(self, project: str) -> dict[str, Any]:
@@ -199,7 +199,7 @@ class Jobs:
             except subprocess.TimeoutExpired:
                 job.process.kill()
 
-    def _run(self, job: Job, work: Callable[[Job], None], reservation: ExitStack) -> None:
+    def _run(self, project: str, job: Job, work: Callable[[Job], None], reservation: ExitStack) -> None:
         try:
             with reservation, progress.shown_on(job):
                 work(job)
@@ -210,7 +210,7 @@ class Jobs:
             if not isinstance(error, VidgenError | OSError):
                 log.exception("the job %s failed", job.kind)
             job.has_refused_loss = is_refused_loss(error) and not job.allows_loss
-            job.error, job.state = describe_failure(error, self._folder), "failed"
+            job.error, job.state = describe_failure(error, self._folder / project), "failed"
         finally:
             job.draft = None
 

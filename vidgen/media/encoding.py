@@ -34,6 +34,7 @@ _MATROSKA_OPTIONS = {"avoid_negative_ts": "disabled"}
 _MUXER_OPTIONS = {"mp4": _MP4_OPTIONS, "mov": _MP4_OPTIONS, "matroska": _MATROSKA_OPTIONS, "webm": _MATROSKA_OPTIONS}
 _FIELD_ORDERS = {"tff": 4, "bff": 5}
 """AV_FIELD_TB and AV_FIELD_BT, which FFmpeg's own program states for interleaved fields."""
+_MOST_HELD_PIXELS, _NUM_REFERENCES, _LEAST_USUAL_LOOK_AHEAD = 100_000_000, 3, 10
 _LEAST_HEVC_SIDE = 64
 """Pixels of one coding tree unit; x265 refuses some smaller frames."""
 
@@ -52,6 +53,12 @@ class Encoding:
     def chroma(self) -> str:
         """Its subsampling."""
         return next((layout for layout in ("420", "422") if layout in self.pixel_format), "444")
+
+    def with_parameters(self, values: Mapping[str, object]) -> Encoding:
+        """Add parameters of x264 or x265, except those that are None."""
+        key = "x265-params" if self.codec == "libx265" else "x264-params"
+        stated = [self.options.get(key), *(f"{name}={value}" for name, value in values.items() if value is not None)]
+        return replace(self, options={**self.options, key: ":".join(filter(None, stated))}) if any(stated) else self
 
     def color_for(self, color: Color) -> Color:
         """A color with the matrix and the depth of the pixel format."""
@@ -147,7 +154,17 @@ def encoding_of(
             encoding = Encoding("libx265", layout, {**_X265[quality], "x265-params": parameters}, even=True)
         else:
             encoding = Encoding("libx264", layout, _X264[quality], even=True)
-    return _presenting(encoding, presentation, is_matroska)
+    return _presenting(_within_memory(encoding, size), presentation, is_matroska)
+
+
+def _within_memory(encoding: Encoding, size: Sequence[int]) -> Encoding:
+    """Let x264 and x265 look less far ahead in large frames, of which each takes them about 3 bytes a pixel."""
+    num_ahead = max(0, _MOST_HELD_PIXELS // (size[0] * size[1]) - _NUM_REFERENCES)
+    if num_ahead >= _LEAST_USUAL_LOOK_AHEAD or not encoding.codec.startswith("libx26"):
+        return encoding
+    if encoding.codec == "libx265":
+        return encoding.with_parameters({"rc-lookahead": max(1, num_ahead), "ref": None if num_ahead else 1})
+    return encoding.with_parameters({"rc-lookahead": num_ahead} | ({} if num_ahead else {"bframes": 0, "ref": 1}))
 
 
 def _presenting(encoding: Encoding, wanted: Presentation, is_matroska: bool) -> Encoding:
@@ -166,10 +183,8 @@ def _presenting(encoding: Encoding, wanted: Presentation, is_matroska: bool) -> 
         "cll" if is_x264 else "max-cll": kept.light_levels,
         "frame-packing": None if is_matroska else FRAME_PACKINGS.get(kept.stereo or ""),
     }
-    if parameters := [f"{name}={value}" for name, value in stated.items() if value is not None]:
-        key = "x264-params" if is_x264 else "x265-params"
-        options[key] = ":".join(filter(None, [options.get(key), *parameters]))
-    return replace(encoding, options=options, even=encoding.even or bool(is_x264 and kept.field_order), presentation=kept)
+    is_even = encoding.even or bool(is_x264 and kept.field_order)
+    return replace(encoding, options=options, even=is_even, presentation=kept).with_parameters(stated)
 
 
 def _png_encoding(color: Color, has_alpha: bool) -> Encoding:

@@ -109,3 +109,27 @@ def test_it_learns_in_a_plain_loop_and_leaves_its_flow_network_alone():
     output.frames.square().mean().backward()
     assert generator.network.unet.head.weight.grad.any()
     assert all(weight.grad is None for weight in generator.network.flow.parameters())
+
+
+@pytest.mark.mostly_long
+@pytest.mark.parametrize(
+    ("kind", "upscale", "channels", "num_input_frames"),
+    [("textured", 4, [8, 8], 2), ("paired", 3, [8, 8, 8], 2), ("paired", 2, [8, 8], 2), ("textured", 2, [8, 8], 1)],
+)
+def test_tiles_give_the_frames_of_the_whole(monkeypatch, kind, upscale, channels, num_input_frames):
+    torch.manual_seed(0)
+    generator = {"kind": kind, "channels": channels, "flow_width": 128, "flow_height": 128, "upscale": upscale}
+    generator |= dict.fromkeys(("likeness_weight", "image_gan_weight"), 0) if kind == "textured" else {}
+    model = untrained(generator=generator, num_input_frames=num_input_frames)
+    for name, weight in model.network.named_parameters():
+        if "head" in name:
+            weight.normal_(std=0.05)
+    condition = Condition(frames=to_tensor(panning(3, (72, 104)))[None])
+    with torch.inference_mode():
+        whole, _ = model.translate(condition)
+        monkeypatch.setattr(paired, "_TILE", (40 * upscale, 36 * upscale))
+        tiled, _ = model.translate(condition)
+        pictures = [model.explain(condition, output) for output in (whole, tiled)]
+    assert (tiled.frames - whole.frames).abs().max() < 1e-3
+    for one, other in zip(*(each.values() for each in pictures), strict=True):
+        assert (one - other).abs().mean() < 0.2

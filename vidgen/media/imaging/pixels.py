@@ -6,7 +6,7 @@ module too, so torch is imported only for tensors.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, overload
+from typing import TYPE_CHECKING, Any, overload
 
 import numpy as np
 
@@ -16,6 +16,9 @@ if TYPE_CHECKING:
 _HALF_RANGE = 127.5
 _STEPS_PER_LEVEL = 257
 """Of 16 bits, in one level of 8."""
+_IN_CHUNKS: Any = ("external_loop", "buffered", "zerosize_ok")
+_CHUNK_VALUES = 1 << 16
+"""So many stay in the CPU's cache, and a large frame needs no second copy in floats."""
 
 
 @overload
@@ -42,10 +45,11 @@ def quantize(values: Tensor) -> Tensor: ...
 def quantize(values: np.ndarray | Tensor) -> np.ndarray | Tensor:
     """Float -1..1 of any shape to the nearest uint8 0..255, ties to even; values outside the range are clipped."""
     if isinstance(values, np.ndarray):
-        levels = values.astype(np.float32)
-        levels += 1
-        levels *= _HALF_RANGE
-        return np.rint(levels, out=levels).clip(0, 255, out=levels).astype(np.uint8)
+        result = np.empty_like(values, np.uint8)
+        with np.nditer([values, result], _IN_CHUNKS, [["readonly"], ["writeonly"]], buffersize=_CHUNK_VALUES) as chunks:
+            for chunk, target in chunks:
+                target[:] = np.rint((chunk.astype(np.float32, copy=False) + 1) * _HALF_RANGE).clip(0, 255)
+        return result
     import torch
 
     return ((values.detach().float() + 1) * _HALF_RANGE).round().clamp(0, 255).to(torch.uint8)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import functools
+
 import torch
 from torch import Tensor
 from torch.nn import functional as F
@@ -23,12 +25,31 @@ def halve(planes: Tensor) -> Tensor:
     return (rows[..., ::2] + rows[..., 1::2]) / 4
 
 
-def enlarge(planes: Tensor, factor: int) -> Tensor:
-    """Enlarge [N,C,H,W] by bilinear interpolation, in float32."""
+def shrink(planes: Tensor, factor: int) -> Tensor:
+    """Average tiles of so many pixels in each direction. The sides are multiples of that."""
+    if not is_plain_inference() or factor == 1:
+        return F.avg_pool2d(planes, factor)
+    for axis in (-2, -1):
+        first, second, *others = planes.unflatten(axis, (-1, factor)).unbind(axis)
+        planes = functools.reduce(Tensor.add_, others, first + second)
+    return planes.div_(factor**2)
+
+
+def depth_to_space(tiles: Tensor, side: int) -> Tensor:
+    """`F.pixel_shuffle`. On a CPU, NumPy moves each row of a tile as one value, which is ten times as fast."""
+    if not choice.suit(tiles):
+        return F.pixel_shuffle(tiles.contiguous(), side)
+    count, _, height, width = tiles.shape
+    rows = tiles.permute(0, 2, 3, 1).contiguous().numpy().view(f"V{side * tiles.itemsize}").reshape(count, height, width, -1, side)
+    return torch.from_numpy(rows.transpose(0, 3, 1, 4, 2).copy().view("float32")).flatten(2, 3)
+
+
+def enlarge(planes: Tensor, factor: int, mode: str = "bilinear") -> Tensor:
+    """Enlarge [N,C,H,W] by bilinear or bicubic interpolation, in float32."""
     planes = planes.float().contiguous()
     if choice.suit(planes):
-        return opencv.enlarged(planes, factor)
-    return F.interpolate(planes, scale_factor=float(factor), mode="bilinear", align_corners=False)
+        return opencv.enlarged(planes, factor, mode)
+    return F.interpolate(planes, scale_factor=float(factor), mode=mode, align_corners=False)
 
 
 def clamp_to_neighbors(past: Tensor, raw: Tensor) -> Tensor:

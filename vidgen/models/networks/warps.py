@@ -20,6 +20,16 @@ def warp_bicubic(image: Tensor, flow: Tensor) -> Tensor:
     return sample(image.float(), sampling_grid(flow), "bicubic").clamp(-1, 1)
 
 
+def warp_part(image: Tensor, flow: Tensor) -> Tensor:
+    """`warp_bicubic` for a flow [N,2,h,w] of another size, which begins at the corner of the image."""
+    if choice.suit(image, flow) and max(image.shape[2:]) <= opencv.MAX_SIDE:
+        return opencv.warped(image, flow, "bicubic").clamp_(-1, 1)
+    rows, columns = (torch.arange(side, device=flow.device) for side in flow.shape[2:])
+    height, width = (max(1, side - 1) for side in image.shape[2:])
+    grid = torch.stack([(columns + flow[:, 0]) / width, (rows[:, None] + flow[:, 1]) / height], dim=-1)
+    return sample(image.float(), (2 * grid - 1).nan_to_num(), "bicubic").clamp(-1, 1)
+
+
 def blend_bicubic(start: tuple[Tensor, Tensor], end: tuple[Tensor, Tensor], share: Tensor) -> Tensor:
     """`torch.lerp` from one `warp_bicubic(image, flow)` to another."""
     last = warp_bicubic(*end)

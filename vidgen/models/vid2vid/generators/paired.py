@@ -17,8 +17,10 @@ That is back-projection: Irani and Peleg, "Improving Resolution by Image Registr
 from __future__ import annotations
 
 import itertools
+import math
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from functools import partial
 
 import torch
 from torch import Tensor, nn
@@ -27,18 +29,20 @@ from torch.nn import functional as F
 from flow.engines import VIDEO_WEIGHTS, load_network
 from flow.network import FlowNetwork
 from flow.refinement import refine
-from flow.warp import in_frame, resize_flow
-from vidgen.models.networks import planes
+from flow.warp import in_frame, is_plain_inference, resize_flow
+from vidgen.models.networks import planes, tiles
 from vidgen.models.networks.compact_layers import enlarged
 from vidgen.models.networks.encoding import fold_time
 from vidgen.models.networks.fast_convolution import convolved
+from vidgen.models.networks.tiles import Window
 from vidgen.models.networks.warps import warp_bicubic
 from vidgen.models.translators.base import Networks
+from vidgen.models.vid2vid.generators.paired_tiles import TiledFrame
 from vidgen.models.vid2vid.model import Vid2Vid
 from vidgen.models.vid2vid.recurrence import Drawing, FrameInputs, compose
 from vidgen.models.vid2vid.settings import Config
 from vidgen.models.vid2vid.settings.paired import PairedSettings
-from vidgen.types import Batch, Condition, Losses, OptimizerSettings, Output, Phase, Stage, Step
+from vidgen.types import Batch, Condition, Losses, OptimizerSettings, Output, Phase, Size, Stage, Step
 
 _RIDGE = 1e-3
 """Holds the color map near the identity in directions in which the input hardly varies, as a share of its variance."""
@@ -67,6 +71,8 @@ _CUT_SHARE = 0.05
 _SAME_SURFACE = 0.1
 """The squared difference of colors along the flow at which the flicker of a pixel counts by 1/e."""
 _LEAST_SQUARED_ERROR = 1e-6
+_TILE = (576, 960)
+"""The (height, width) of the result that an upscaler computes at a time."""
 _GUIDE_RADIUS = 1
 _FLAT_VARIANCE = 1e-3
 """Where a reduced frame varies less than this, the input's detail keeps its contrast."""
@@ -146,16 +152,21 @@ class UNet(nn.Module):
         self.up = nn.ModuleList(nn.Conv2d(fine, fine, 3, padding=1) for fine, _ in reversed(levels))
         self.head = _starting_at_zero(nn.Conv2d(channels[0], 4 * self.tile**2, 3, padding=1))
 
+    @property
+    def reach(self) -> int:
+        """How many pixels around it a feature of the last layer depends on. Each level adds 3.5 of its own."""
+        return 2 + 7 * (2 ** len(self.down) - 1)
+
     def forward(self, images: Tensor) -> tuple[Tensor, Tensor]:
         """Return the gain [N,1,H,W] and the residual [N,3,H,W] for standardized images."""
-        features, skips = convolved(self.stem, channels_last(images), slope=0), []
+        features, skips = convolved(self.stem, _channels_last(images), slope=0), []
         for block in self.down:
             skips.append(features)
             features = block(features)
         for narrow, conv in zip(self.narrow, self.up, strict=True):
             features = skips.pop() + enlarged(narrow(features))
             features = features + convolved(conv, features, slope=0)
-        gain, residual = F.pixel_shuffle(_HEAD_SCALE * self.head(features).float().contiguous(), self.tile).split([1, 3], dim=1)
+        gain, residual = planes.depth_to_space((_HEAD_SCALE * self.head(features)).float(), self.tile).split([1, 3], dim=1)
         return gain, residual
 
 
@@ -179,10 +190,10 @@ class Gate(nn.Module):
         Args:
             differences: three differences [N,3,H,W] between the present and the warped past.
         """
-        of_pixels = [_cell_means(_magnitude(difference)) for difference in differences]
+        of_pixels = [_cell_magnitudes(difference) for difference in differences]
         of_cells = [_magnitude(_cell_means(difference)) for difference in differences]  # noise cancels out in these
         mismatches = torch.log1p(_MISMATCH_GAIN * torch.cat([*of_pixels, *of_cells], dim=1)) - 1
-        features = convolved(self.first, channels_last(mismatches), slope=0)
+        features = convolved(self.first, _channels_last(mismatches), slope=0)
         features = features + convolved(self.context, features, slope=0)
         trust, followed = (_HEAD_SCALE * self.head(features).float()).split(1, dim=1)
         return _MOST_TRUST * torch.tanh(trust / _MOST_TRUST), planes.enlarge(1 + followed, _CELL_PIXELS)
@@ -193,7 +204,7 @@ def _share_of_past(disagreement: Tensor, trust: Tensor) -> Tensor:
 
     The share falls with the fourth power of the difference. That drops the past behind objects and after cuts, whatever the trust.
     """
-    log_odds = trust - 4 * torch.log((_cell_means(_magnitude(disagreement)) + _LEAST_DISAGREEMENT) / _AGREEMENT)
+    log_odds = trust - 4 * torch.log((_cell_magnitudes(disagreement) + _LEAST_DISAGREEMENT) / _AGREEMENT)
     return planes.enlarge(_MOST_KEPT * torch.sigmoid(log_odds), _CELL_PIXELS)
 
 
@@ -201,8 +212,12 @@ def _magnitude(colors: Tensor) -> Tensor:
     return colors.abs().mean(dim=1, keepdim=True)
 
 
+def _cell_magnitudes(colors: Tensor) -> Tensor:
+    return _cell_means(colors.abs()).mean(dim=1, keepdim=True)
+
+
 def _cell_means(values: Tensor) -> Tensor:
-    return planes.halve(planes.halve(values))
+    return planes.shrink(values, _CELL_PIXELS)
 
 
 class InputFlow(nn.Module):
@@ -219,21 +234,29 @@ class InputFlow(nn.Module):
 
     def forward(self, now: Tensor, before: Tensor, color: ColorMap) -> Tensor:
         """Return the flow [N,2,H,W] in pixels from one input [N,3,H,W] into the one before."""
-        first, second = (color.standardized(_resized(image, self.size)) / 2 for image in (now, before))
+        height, width = now.shape[-2:]
+        return _resized(self.coarse(_resized(now, self.size), _resized(before, self.size), color, (height, width)), (height, width))
+
+    def coarse(self, now: Tensor, before: Tensor, color: ColorMap, frame_size: Size) -> Tensor:
+        """Return the flow of inputs that have its own size, but in the pixels of a frame."""
+        first, second = (color.standardized(image) / 2 for image in (now, before))
         rough = self.network.at_multiples(planes.halve(first), planes.halve(second), num_halvings=0)
         flow = refine(first.mean(1, keepdim=True), second.mean(1, keepdim=True), planes.enlarge(2 * rough, 2))
-        height, width = now.shape[-2:]
-        in_pixels = torch.cat([flow[:, :1] / self.size[1] * width, flow[:, 1:] / self.size[0] * height], dim=1)
-        return _resized(in_pixels, (height, width))
+        return torch.cat([flow[:, :1] / self.size[1] * frame_size[1], flow[:, 1:] / self.size[0] * frame_size[0]], dim=1)
 
 
 class PairedNetwork(nn.Module):
-    """The parts of the generator. Without a past, it has neither flow nor gate."""
+    """The parts of the generator. Without a past, it has neither flow nor gate.
+
+    Attributes:
+        gate_reach: how many pixels of the input around it a result of `keep` depends on.
+    """
 
     def __init__(self, settings: PairedSettings, *, has_past: bool) -> None:
         super().__init__()
         self.color = ColorMap()
         self.upscale = settings.upscale
+        self.gate_reach = 2 + math.ceil(5 * _CELL_PIXELS / self.upscale)  # a bicubic filter, three layers and two enlargements
         self.unet = UNet(settings.channels, settings.upscale)
         if has_past:
             self.flow = InputFlow(settings.flow_size)
@@ -241,7 +264,7 @@ class PairedNetwork(nn.Module):
 
     def at_result_size(self, images: Tensor) -> Tensor:
         """Enlarge inputs [N,C,H,W] by bicubic interpolation, if results are larger."""
-        return images if self.upscale == 1 else F.interpolate(images.float(), scale_factor=float(self.upscale), mode="bicubic")
+        return images if self.upscale == 1 else planes.enlarge(images, self.upscale, "bicubic")
 
     def draw(self, image: Tensor) -> Tensor:
         """Translate [N,3,H,W] without the past. The result may exceed -1..1."""
@@ -256,20 +279,24 @@ class PairedNetwork(nn.Module):
             past: [N,6,H,W], the previous frame and its input.
         """
         frame_before, image_before = warp_bicubic(past, flow).split(3, dim=1)
+        warped, kept = self.keep(image, drawn, image_before, frame_before)
+        return Drawing(drawn, flow, 1 - kept * in_frame(flow), warped, extras={"frame_before": frame_before})
+
+    def keep(self, image: Tensor, drawn: Tensor, image_before: Tensor, frame_before: Tensor) -> tuple[Tensor, Tensor]:
+        """Bring the warped previous frame up to date. Return it, and the share [N,1,H,W] of it that is kept."""
         input_change = image - image_before
         drawn_change = drawn - frame_before
         if self.upscale == 1:
             expected_change = self.color.of_change(input_change)
         else:
-            expected_change = self.at_result_size(F.avg_pool2d(drawn_change, self.upscale))
+            expected_change = self.at_result_size(planes.shrink(drawn_change, self.upscale))
         trust, followed = self.gate(input_change / self.color.deviation, drawn_change, drawn_change - expected_change)
         warped = torch.addcmul(frame_before, followed, expected_change).clamp(-1, 1)
         disagreement = drawn - warped
         if self.upscale > 1:
             # Back-projection hides that an object has left, so its fine outline would stay behind.
             disagreement = torch.maximum(disagreement.abs(), drawn_change.abs())
-        kept = _share_of_past(disagreement.detach(), trust)
-        return Drawing(drawn, flow, 1 - kept * in_frame(flow), warped, extras={"frame_before": frame_before})
+        return warped, _share_of_past(disagreement.detach(), trust)
 
 
 class PairedModel(Vid2Vid):
@@ -304,7 +331,24 @@ class PairedModel(Vid2Vid):
     def draw(self, inputs: FrameInputs) -> Drawing:
         if self.settings.reduces_frames and inputs.training is None:  # training gets crops of reduced frames
             return self._draw_reduced(inputs)
-        return self._draw(inputs)
+        return self._draw_tiled(inputs) or self._draw(inputs)
+
+    def _draw_tiled(self, inputs: FrameInputs) -> Drawing | None:
+        """Draw a large frame of an upscaler, with its parts at the input's size. Return None for any other."""
+        height, width = inputs.now["frames"].shape[-2:]
+        most = _TILE[0] // self.upscale, _TILE[1] // self.upscale
+        windows = tiles.split((height, width), most, _CELL_PIXELS)
+        if self.upscale == 1 or len(windows) == 1 or not is_plain_inference():
+            return None
+        frame = TiledFrame(self.network, inputs, self.size_multiple)
+        parts = tiles.joined(partial(self._draw_tile, frame), windows)
+        image = parts.pop("frame")
+        return Drawing(image, memory={name: parts.pop(name) for name in inputs.memory}, extras=parts)
+
+    def _draw_tile(self, frame: TiledFrame, window: Window) -> dict[str, Tensor]:
+        """Return the "frame", the memory and the parts of a window of the input."""
+        made = frame.composed(window, lambda box: box.of(frame.inputs.previous))
+        return {"frame": made.frame, **frame.parts(made, Window(0, 0, *made.frame.shape[-2:]))}
 
     def _draw_reduced(self, inputs: FrameInputs) -> Drawing:
         """Make the frame at the reduced size, with a past of that size, and enlarge it with the detail of the input."""
@@ -346,7 +390,7 @@ class PairedModel(Vid2Vid):
         return replace(drawing, extras={**drawing.extras, "is_cut": is_cut})
 
     def explain(self, condition: Condition, output: Output) -> dict[str, Tensor]:
-        if self.settings.reduces_frames and self.num_past_frames:
+        if "mask" in output.extras:
             height, width = output.frames.shape[-2:]
             raw, mask, warped = (_resized(output.extras[name][:, -1], (height, width)) for name in ("raw", "mask", "warped"))
             flow = resize_flow(output.extras["flow"][:, -1], (height, width))
@@ -453,6 +497,6 @@ def _starting_at_zero(conv: nn.Conv2d) -> nn.Conv2d:
     return conv
 
 
-def channels_last(images: Tensor) -> Tensor:
+def _channels_last(images: Tensor) -> Tensor:
     """Bring [N,C,H,W] into the layout that convolutions prefer, except in an exported graph."""
     return images if torch.compiler.is_exporting() else images.contiguous(memory_format=torch.channels_last)

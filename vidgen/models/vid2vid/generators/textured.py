@@ -13,9 +13,10 @@ Source: Chu et al., "Learning Temporal Coherence via Self-Supervision for GAN-ba
 
 from __future__ import annotations
 
+import functools
+import math
 from collections.abc import Iterable
 from dataclasses import replace
-from typing import Any
 
 import torch
 from torch import Tensor, nn
@@ -25,6 +26,7 @@ from flow.warp import in_frame
 from vidgen.models.networks.encoding import fold_time
 from vidgen.models.networks.feature_discriminators import Features, FeatureStatistics, feature_loss
 from vidgen.models.networks.feature_maps import FEATURE_MAPS
+from vidgen.models.networks.tiles import Window
 from vidgen.models.networks.warps import warp_bicubic
 from vidgen.models.translators.base import Networks
 from vidgen.models.vid2vid.discriminators.detail import (
@@ -34,7 +36,8 @@ from vidgen.models.vid2vid.discriminators.detail import (
     relativistic_loss,
     share_ranked_right,
 )
-from vidgen.models.vid2vid.generators.paired import PairedModel, channels_last, pixel_loss
+from vidgen.models.vid2vid.generators.paired import PairedModel, pixel_loss
+from vidgen.models.vid2vid.generators.paired_tiles import TiledFrame
 from vidgen.models.vid2vid.recurrence import Drawing, FrameInputs, compose
 from vidgen.models.vid2vid.settings import Config
 from vidgen.models.vid2vid.settings.textured import TexturedSettings
@@ -43,6 +46,8 @@ from vidgen.types import Batch, Condition, Losses, OptimizerSettings, Output, Ph
 _CHANNELS, _DILATIONS = 16, (2, 4, 1)
 _COARSE_PIXELS = 9
 """The network sees how a pixel differs from the mean of a square with this side."""
+_REACH = _COARSE_PIXELS // 2 + 2 + sum(_DILATIONS) + 1
+"""How many pixels around it the detail of a pixel depends on."""
 _GAIN = 8.0
 """Brings fine detail to about -1..1."""
 _DETAIL_SCALE = 0.1
@@ -86,7 +91,9 @@ class DetailNetwork(nn.Module):
 
     def forward(self, frame: Tensor) -> tuple[Tensor, Tensor]:
         """Return the detail for [N,3,H,W], and the share of the past detail that it would keep; [N,1,H,W] both."""
-        features = F.relu(self.stem(channels_last(_GAIN * _fine_part(_brightness(frame)))), inplace=True)
+        fine = _GAIN * _fine_part(_brightness(frame))
+        # One channel fits both layouts, so only these strides make the layers take the faster one, with channels last.
+        features = F.relu(self.stem(fine.squeeze(1).unsqueeze(-1).permute(0, 3, 1, 2)), inplace=True)
         for layer in self.layers:
             features = features + F.relu(layer(features), inplace=True)
         log_odds = F.conv2d(features, self.hold[1:].view(1, -1, 1, 1), _GAIN * self.hold[:1])
@@ -121,15 +128,18 @@ class TexturedModel(PairedModel):
 
     def draw(self, inputs: FrameInputs) -> Drawing:
         if inputs.training is not None and inputs.training.stage.learning != "finest":
-            return super().draw(inputs)
+            return self._draw(inputs)
+        return self._draw_tiled(inputs) or self._draw_textured(inputs)
+
+    def _draw_textured(self, inputs: FrameInputs) -> Drawing:
         if not self.num_past_frames:
-            plain = super().draw(inputs).image
+            plain = self._draw(inputs).image
             detail, _ = self.detail_network(plain)
             return _with_detail(plain, detail, inputs)
 
         added_before = inputs.memory["added"]  # the detail, as far as it was not clipped
         plain_before = (inputs.previous - added_before).detach()
-        made = compose(super().draw(replace(inputs, past=(plain_before.unsqueeze(1),))), raw_only=inputs.raw_only)
+        made = compose(self._draw(replace(inputs, past=(plain_before.unsqueeze(1),))), raw_only=inputs.raw_only)
         assert made.flow is not None
         assert made.mask is not None
         assert made.warped is not None
@@ -139,10 +149,21 @@ class TexturedModel(PairedModel):
         parts = {"raw": made.raw, "flow": made.flow, "mask": made.mask, "warped": made.warped}
         return replace(drawing, memory={"added": drawing.image - made.frame}, extras={**drawing.extras, **parts})
 
+    def _draw_tile(self, frame: TiledFrame, window: Window) -> dict[str, Tensor]:
+        inputs, outer = frame.inputs, frame.around(window, math.ceil(_REACH / self.upscale))
+        made = frame.composed(outer, lambda box: box.of(inputs.previous) - box.of(inputs.memory["added"]))
+        inner = window.within(outer).times(self.upscale)
+        plain, (detail, held) = inner.of(made.frame), map(inner.of, self.detail_network(made.frame))
+        if made.mask is not None:
+            before = frame.warped(window, lambda box: _brightness(box.of(inputs.memory["added"])))
+            detail = torch.lerp(detail, before, held * (1 - inner.of(made.mask)))
+        image = (plain + detail).clamp(-1, 1)
+        memory = dict.fromkeys(inputs.memory, image - plain)
+        return {"frame": image, "detail": frame.sparse(detail), **memory, **frame.parts(made, inner)}
+
     def explain(self, condition: Condition, output: Output) -> dict[str, Tensor]:
-        parts: dict[str, Any] = {name: output.extras.get(name) for name in ("raw", "flow", "mask", "warped")}
-        pictures = super().explain(condition, replace(output, **parts))
-        detail = (_GAIN * output.extras["detail"][:, -1]).clamp(-1, 1).expand(-1, 3, -1, -1)
+        pictures = super().explain(condition, output)
+        detail = F.interpolate(_GAIN * output.extras["detail"][:, -1], output.frames.shape[-2:]).clamp(-1, 1).expand(-1, 3, -1, -1)
         return dict(("detail", detail) if name == "no foreground" else (name, image) for name, image in pictures.items())
 
     # -- training -----------------------------------------------------------------------------------------------------
@@ -224,12 +245,15 @@ def _changes_along_flow(real: Tensor, fake: Tensor, flow: Tensor) -> tuple[Tenso
 
 
 def _brightness(images: Tensor) -> Tensor:
-    return images.mean(dim=-3, keepdim=True)
+    red, green, blue = images.split(1, dim=-3)
+    return (red + green + blue) / 3
 
 
 def _fine_part(images: Tensor) -> Tensor:
     padded = F.pad(images, (_COARSE_PIXELS // 2,) * 4, mode="replicate")
-    return images - F.avg_pool2d(F.avg_pool2d(padded, (_COARSE_PIXELS, 1), 1), (1, _COARSE_PIXELS), 1)
+    for axis in (-2, -1):  # several times as fast as pooling
+        padded = functools.reduce(torch.add, (padded.narrow(axis, shift, images.shape[axis]) for shift in range(_COARSE_PIXELS)))
+    return images - padded / _COARSE_PIXELS**2
 
 
 def _middle(frames: Tensor) -> Tensor:

@@ -21,7 +21,15 @@ from vidgen.animation.cinemagraph.lights import blaze_in, bolts_in, is_like_a_ca
 from vidgen.animation.cinemagraph.loose_things import LooseThings
 from vidgen.animation.cinemagraph.naming import Finder
 from vidgen.animation.cinemagraph.outlining import Outliner
-from vidgen.animation.cinemagraph.regions import BODIES, EYE_CATCHING, RegionKind, bodies_under, resize_regions, seam_pixels
+from vidgen.animation.cinemagraph.regions import (
+    BODIES,
+    EYE_CATCHING,
+    RegionKind,
+    add_bodies,
+    bodies_under,
+    resize_regions,
+    seam_pixels,
+)
 from vidgen.animation.cinemagraph.rigid import contrast, straight_edges
 from vidgen.animation.cinemagraph.solids import Solids
 from vidgen.animation.cinemagraph.straight_lines import Line, find_lines
@@ -116,18 +124,26 @@ class PhotoContents:
         regions[self._patterns(regions)] = RegionKind.STILL
         for cloth in self._cloths():
             regions[cloth | bodies_under(regions, cloth)] = RegionKind.CLOTH
-        for thing in self.solids.floating:
-            regions[thing | bodies_under(regions, thing)] = RegionKind.FLOATING  # with a sail that was taken for a flag
+        boats = np.zeros(self.size, np.uint8)
+        for number, thing in enumerate(self.solids.floating, 1):
+            sails = bodies_under(regions * (boats == 0), thing)  # that were taken for flags
+            boats[thing | sails] = number
+        add_bodies(regions, boats, [RegionKind.FLOATING] * len(self.solids.floating))
         return regions
 
     @cached_property
     def _fluids(self) -> np.ndarray:
         return refined(self._recognized.probabilities, self.photo)
 
+    @property
+    def sky(self) -> np.ndarray:
+        """The sky, with its sun and the clouds that the head takes for smoke."""
+        return self.probability("sky", "smoke") > LIKELY
+
     @cached_property
     def solids(self) -> Solids:
         """Looks for whole things."""
-        return Solids(self.probability, self._fluids, self.outliner, self.finder)
+        return Solids(self.photo, self.probability, self._fluids, self.outliner, self.finder)
 
     @cached_property
     def subjects(self) -> list[np.ndarray]:

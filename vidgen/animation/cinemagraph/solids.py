@@ -15,12 +15,13 @@ import numpy as np
 from vidgen.animation.cinemagraph.bodies import waterline
 from vidgen.animation.cinemagraph.grids import box_mask, extent, point_mask
 from vidgen.animation.cinemagraph.head import LIKELY, PATCH_EXTENTS, SUSPECTED
+from vidgen.animation.cinemagraph.moorings import boat_probability, single_boats
 from vidgen.animation.cinemagraph.naming import Finder
 from vidgen.animation.cinemagraph.outlining import Outliner
 from vidgen.animation.cinemagraph.regions import OPEN_WATER, RegionKind
 from vidgen.media.imaging.areas import connected_to
 from vidgen.media.imaging.association import box_overlaps
-from vidgen.media.imaging.masks import Component, closed, components, grown, share_by_component, without_holes
+from vidgen.media.imaging.masks import Component, closed, components, grown, share_by_component, union, without_holes
 from vidgen.models.weights import hub
 
 BEINGS = ("person", "animal", "bird", "dog", "cat", "horse")
@@ -39,6 +40,8 @@ _MOORED_AREA = 0.02
 _MAX_FLOATING = 24
 _MIN_WET_SHARE = 0.6
 """At least this share of the strip below a floating thing is water."""
+_MIN_WET_OUTLINE = 0.15
+"""At least this share of the surroundings of a moored boat is water."""
 _MAX_GAP_SHARE = 0.1
 """A smaller gap in a floating thing is a window, or paint that looks like water."""
 _MIN_BELLY = 0.5
@@ -53,7 +56,10 @@ class Solids:
         fluids: the `RegionKind` of sky, water and smoke, uint8 [H,W].
     """
 
-    def __init__(self, probability: Callable[..., np.ndarray], fluids: np.ndarray, outliner: Outliner, finder: Finder) -> None:
+    def __init__(
+        self, photo: np.ndarray, probability: Callable[..., np.ndarray], fluids: np.ndarray, outliner: Outliner, finder: Finder
+    ) -> None:
+        self._photo = photo
         self._probability = probability
         self._outliner = outliner
         self._finder = finder
@@ -120,7 +126,21 @@ class Solids:
             return []
         largest = sorted(self._on_water(), key=lambda part: -part.num_pixels)[:_MAX_FLOATING]
         roughs = (part.in_frame(self._size) for part in largest)
-        return [self.with_masts(rough) for rough in roughs if not self._wades(rough)]
+        afloat = [self.with_masts(rough) for rough in roughs if not self._wades(rough)]
+        return [*afloat, *self._moored(union(afloat, self._size))]
+
+    def _moored(self, afloat: np.ndarray) -> Iterator[np.ndarray]:
+        """Yield each boat among the other large things that touch water, and that stand on no ground."""
+        is_thing = (self._thing > LIKELY) & (share_by_component(self._thing > LIKELY, afloat) == 0)
+        is_ground = self._probability("ground") > LIKELY
+        for part in components(is_thing, round(_MOORED_AREA * is_thing.size)):
+            rough = part.in_frame(self._size)
+            around = grown(rough, self._patch_pixels) & ~rough
+            may_be_moored = (
+                self._is_water[around].sum() > _MIN_WET_OUTLINE * around.sum() and self._share_over(rough, is_ground) < LIKELY
+            )
+            if may_be_moored and boat_probability(self._photo, rough) > SUSPECTED:  # much goes to "dock"
+                yield from single_boats(self.with_masts(rough), self._outliner)
 
     def _on_water(self) -> Iterator[Component]:
         """Yield the rough area of each thing that has water below it. Boats that overlap rock as one."""
@@ -138,17 +158,17 @@ class Solids:
         reach = 2 * self._patch_pixels
         beside = box_mask(np.array([left - reach, top, right + reach, bottom - self._patch_pixels / 2]), self._size)
         is_off_shore = rough.mean() > _MOORED_AREA or self._is_water[beside].sum() > self._patch_pixels**2 / 2
-        return bool(is_off_shore and self._wet_share(rough) > _MIN_WET_SHARE)
+        return bool(is_off_shore and self._share_over(rough, self._is_water) > _MIN_WET_SHARE)
 
     def may_float(self, mask: np.ndarray) -> bool:
         """Tell whether what a user points at is a thing on water. This asks for less evidence than `floating` does."""
-        return bool(self._thing[mask].mean() > _MIN_PROBABILITY and self._wet_share(mask) > SUSPECTED)
+        return bool(self._thing[mask].mean() > _MIN_PROBABILITY and self._share_over(mask, self._is_water) > SUSPECTED)
 
-    def _wet_share(self, mask: np.ndarray) -> float:
-        """Return the share of a thing's width that has water just below it."""
+    def _share_over(self, mask: np.ndarray, surface: np.ndarray) -> float:
+        """Return the share of a thing's width that has a surface just below it."""
         area = Component.of(mask)
         rows = waterline(area) + np.arange(round(self._patch_pixels) + 1)[:, None]
-        return float(self._is_water[rows.clip(max=len(mask) - 1), np.arange(*area.box[::2])].any(0).mean())
+        return float(surface[rows.clip(max=len(mask) - 1), np.arange(*area.box[::2])].any(0).mean())
 
     def _wades(self, mask: np.ndarray) -> bool:
         """Tell whether a rough mask shows a person or an animal that stands in the water. Only SAM sees its legs."""

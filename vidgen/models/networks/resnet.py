@@ -1,4 +1,4 @@
-"""ResNet-18 as a frozen feature extractor, from a plain state dict.
+"""ResNet-18 as a frozen feature extractor and as a classifier, from a plain state dict.
 
 Source: He et al., "Deep Residual Learning for Image Recognition", CVPR 2016.
 """
@@ -12,11 +12,12 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from vidgen.models.networks.frozen import IMAGENET_DEVIATION, IMAGENET_MEAN, Tensors, fold_batch_norm, normalized
+from vidgen.models.networks.frozen import IMAGENET_DEVIATION, IMAGENET_MEAN, Tensors, fill, fold_batch_norm, normalized
 from vidgen.models.networks.layers import without_autocast
 
 _BATCH_NORM_EPS = 1e-5
 _STEM_CHANNELS = 64
+_NUM_CLASSES = 1000
 _BLOCKS = {"layer1.0": 64, "layer1.1": 64, "layer2.0": 128, "layer2.1": 128, "layer3.0": 256, "layer3.1": 256, "layer4.0": 512}
 """The channels of each block that is used, by its published name."""
 _TAPPED_BLOCKS = ("layer1.1", "layer2.1", "layer3.0", "layer4.0")
@@ -85,3 +86,18 @@ class ResNetFeatures(nn.Module):
             x = block(x)
             if name in _TAPPED_BLOCKS:
                 yield x
+
+
+class ResNetClassifier(nn.Module):
+    """The whole network; frozen. It takes and raises what `ResNetFeatures` does."""
+
+    def __init__(self, weights: Tensors) -> None:
+        super().__init__()
+        channels = _BLOCKS["layer4.0"]
+        self.features = ResNetFeatures(weights)
+        self.last = _Block(weights, "layer4.1", channels, channels).requires_grad_(False)
+        self.classes = fill(nn.Linear(channels, _NUM_CLASSES), weights, "ResNet-18", prefix="fc.")
+
+    def forward(self, images: Tensor) -> Tensor:
+        """[N,3,H,W] in -1..1 -> the probabilities of ImageNet's classes, [N,1000]."""
+        return self.classes(self.last(self.features(images)[-1]).relu_().mean((2, 3))).softmax(1)

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from vidgen.models.networks.dinov2 import Dinov2Features
     from vidgen.models.networks.frozen import Tensors
     from vidgen.models.networks.named_layers import Layers
-    from vidgen.models.networks.resnet import ResNetFeatures
+    from vidgen.models.networks.resnet import ResNetClassifier, ResNetFeatures
     from vidgen.models.weights.detector import Detector
     from vidgen.models.weights.sam import Sam
 
@@ -110,6 +110,12 @@ def _build_resnet(folder: Path) -> ResNetFeatures:
     return offload(ResNetFeatures(_tensors(folder)).eval())
 
 
+def _build_classifier(folder: Path) -> ResNetClassifier:
+    from vidgen.models.networks.resnet import ResNetClassifier
+
+    return offload(ResNetClassifier(_tensors(folder)).eval())
+
+
 def _build_sam(folder: Path) -> Sam:
     from vidgen.models.weights.sam import Sam
 
@@ -170,6 +176,7 @@ RESNET18 = Network(
     {WEIGHTS: "80c49dee3da4822c009c5a7fe591e9223c5a2cfcf95a4067ca4dfb5a7b89c612"},
     build=_build_resnet,
 )
+CLASSIFIER = Network(RESNET18.repository, RESNET18.revision, RESNET18.checksums, build=_build_classifier)
 NETWORKS: dict[str, Network[Any]] = {network.name: network for network in (SAM, DINOV2, OWL_VIT, RESNET18)}
 
 

@@ -16,6 +16,7 @@ from tests.animation.test_cinemagraph_wind_flames_camera import box, filmed, rec
 from vidgen.animation.cinemagraph.camera_paths import CameraMove
 from vidgen.animation.cinemagraph.cutouts import left_behind, textured_plate
 from vidgen.animation.cinemagraph.depth import Shapes, layers_of_map, under
+from vidgen.animation.cinemagraph.framing import headroom
 from vidgen.animation.cinemagraph.motion import estimate_motion
 from vidgen.animation.cinemagraph.rendering import LoopRenderer
 from vidgen.animation.cinemagraph.shots import Shot, with_visible_travel
@@ -180,3 +181,21 @@ def test_a_photo_of_any_shape_keeps_its_size_and_brightness(size, path):
     frame = LoopRenderer(photo, motion_of(photo, 3, depth=depth, camera=path), 72).frame(0.3)
     assert frame.shape == photo.shape
     assert frame.mean() == pytest.approx(photo.mean(), abs=10)
+
+
+@pytest.mark.parametrize("speed", [1, 3])
+@pytest.mark.parametrize("path", ["pan", "push", "orbit"])
+def test_a_move_keeps_a_summit_and_most_of_the_sky_above_it(path, speed):
+    summit_row = 12
+    sky = summit_row + abs(COLUMNS - 150) / 3 > ROWS
+    layers = replace(layers_of_map(VALLEY), headroom=headroom(sky))
+    move = with_visible_travel(CameraMove(path, layers), SIZE, np.ones(layers.grid))
+    shot = Shot(move, SIZE, speed)
+    top_rows = [(shot.pose(index / 12).source(-shot.center, 0.1) + shot.center)[1] for index in range(12)]
+    assert max(top_rows) < summit_row / 2
+    assert shot.strength > 0.9
+
+
+def test_walls_that_leave_the_photo_at_the_top_are_no_summits():
+    assert headroom((abs(COLUMNS - 120) < 60) & (ROWS < 80)) == pytest.approx(20 / 160, abs=0.01)
+    assert headroom(~EVERYWHERE) == 1

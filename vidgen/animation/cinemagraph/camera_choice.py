@@ -13,6 +13,7 @@ from vidgen.animation.cinemagraph.contents import PhotoContents
 from vidgen.animation.cinemagraph.corridor import Corridor, DriveMove, street_likelihood
 from vidgen.animation.cinemagraph.cutouts import left_behind
 from vidgen.animation.cinemagraph.depth import DepthLayers, Shapes, layers_of_map
+from vidgen.animation.cinemagraph.framing import headroom
 from vidgen.animation.cinemagraph.grids import extent, grid_size
 from vidgen.animation.cinemagraph.head import LEVEL_CLASSES, LIKELY, SUSPECTED
 from vidgen.animation.cinemagraph.motion import PhotoMotion
@@ -105,7 +106,8 @@ def camera_move(
     """
     layers = None
     try:
-        layers = None if contents is None else _layers(contents, motion, disparity)
+        if contents is not None:
+            layers = replace(_layers(contents, motion, disparity), headroom=headroom(contents.sky))
     except OfflineError as error:
         log.warning("%s; the camera moves without separating the subject from the background", error)
     if layers is None:

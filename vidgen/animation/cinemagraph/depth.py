@@ -70,11 +70,13 @@ class DepthLayers:
         background: the disparity behind the cards, float32 [h,w] on a coarse grid.
         cards: from far to near.
         subject: what must stay in the frame, bool [H,W]; by default the main card.
+        headroom: the share of the photo's height that a frame may lose at the top, and still show the skyline.
     """
 
     background: np.ndarray
     cards: Sequence[Card] = ()
     subject: np.ndarray | None = None
+    headroom: float = 1.0
 
     @classmethod
     def flat(cls, size: tuple[int, ...]) -> DepthLayers:

@@ -1,9 +1,10 @@
-"""Crop and resize a loop to another shape. Nothing is stretched."""
+"""Choose what a loop shows of its photo, also at another shape. Nothing is stretched."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 
+import cv2
 import numpy as np
 
 from vidgen.animation.images import Size
@@ -11,6 +12,10 @@ from vidgen.media.imaging.conditions import resize_image
 
 _EQUAL_SHARE = 0.99
 """Of the most interest that a window holds, from which another one is as good."""
+_SPARE_SKY_SHARE = 0.25
+"""A frame may lose this share of the sky, and of its height above the highest summit."""
+_SUMMIT_WIDTHS = 0.1
+"""A summit is the highest place of the skyline within this share of the photo's width."""
 
 
 @dataclass(frozen=True)
@@ -24,6 +29,21 @@ class Framing:
         """The part of a frame, uint8 [H,W,3]."""
         part = np.ascontiguousarray(frame[self.window])
         return part if part.shape[:2] == self.size else resize_image(part, self.size)
+
+
+def headroom(sky: np.ndarray) -> float:
+    """Return the share of its height that a photo can spare at the top, given its sky, bool [H,W].
+
+    What leaves the photo at the top, such as a wall or a tree beside the camera, is no summit.
+    """
+    is_open = np.logical_and.accumulate(sky)
+    if not is_open.any():
+        return 1.0
+    skyline = is_open.sum(0, keepdims=True, dtype=np.float32)
+    highest_nearby = cv2.erode(skyline, np.ones((1, 1 + round(_SUMMIT_WIDTHS * sky.shape[1])), np.uint8))
+    above_summits = skyline[(skyline == highest_nearby) & (skyline > 0)].min(initial=np.inf)
+    spare_rows = np.searchsorted(is_open.sum(1).cumsum(), _SPARE_SKY_SHARE * is_open.sum())
+    return float(min(spare_rows, _SPARE_SKY_SHARE * above_summits) / len(sky))
 
 
 def largest_crop(size: Size, aspect: float) -> Size:

@@ -1,7 +1,7 @@
 """Fit a camera move to a photo: how far it goes, what limits it, and which part of the photo its frames show.
 
-A moving camera looks beyond the edges of the photo. The frame is cropped to hide that, as far as the subject leaves room. What
-still comes into view there is made up. Margins are [[left, top], [right, bottom]] in pixels, and count inward.
+A moving camera looks beyond the edges of the photo. The frame is cropped to hide that, as far as the subject and the skyline leave
+room. What still comes into view there is made up. Margins are [[left, top], [right, bottom]] in pixels, and count inward.
 """
 
 from __future__ import annotations
@@ -26,6 +26,8 @@ _STRETCH_PERCENTILE = 99
 _MAX_APPROACH = 0.6
 """Of the way to the nearest place."""
 _MAX_CROPPED_SHARE = 0.5
+_ROOM_SHARE = 0.12
+"""The frame may lose this share on each side for each unit of the factor, wherever the subject is. More undoes the composition."""
 _MADE_UP_SHARE = 0.03
 """Of the width and the height, which may be made up beyond each edge for each unit of the factor."""
 _NUM_POSES = 24
@@ -62,13 +64,10 @@ class Shot:
         self._move = move
         self._size = size
         self._sides = np.array(size[::-1])
-        self._room = np.full((2, 2), np.inf)
-        self._is_touched = np.zeros((2, 2), bool)
-        self.center = (self._sides - 1) / 2
-        if (subject := move.layers.main_subject) is not None:
-            self._room = _room_around(subject)
-            self._is_touched = _contact_with_edges(subject) > 0
-            self.center = self._aim()
+        subject = move.layers.main_subject
+        self._is_touched = np.zeros((2, 2), bool) if subject is None else _contact_with_edges(subject) > 0
+        self.center = self._aim()
+        self._room = self._room_within(_ROOM_SHARE * max(1, factor))
         self._min_room = _MIN_ROOM_SHARE * max(1, factor) * self._sides
         self._made_up = _MADE_UP_SHARE * max(1, factor) * self._sides
         self._corners = np.array([(0, 0), self._sides]) - 0.5 - self.center
@@ -115,9 +114,17 @@ class Shot:
         levers = [np.linalg.norm(pose.source(self._cells, 1) - pose.source(self._cells, 0), axis=2) for pose in extremes]
         return float(np.percentile(slopes * np.max(levers, 0), _STRETCH_PERCENTILE))
 
+    def _room_within(self, share: float) -> np.ndarray:
+        """Return the margins that the frames may lose, of at most a share of the sides."""
+        layers = self._move.layers
+        room = np.tile(share * self._sides, (2, 1))
+        room[0, 1] = min(room[0, 1], layers.headroom * self._size[0])
+        return room if layers.main_subject is None else np.minimum(room, _room_around(layers.main_subject))
+
     def _aim(self) -> np.ndarray:
-        """Return the pixel (x, y) into which the camera can zoom farthest before it crops the subject."""
-        before, after = np.maximum(self._room, _MIN_ROOM_SHARE * self._sides)
+        """Return the pixel (x, y) into which the camera can zoom farthest before it crops the subject or the skyline."""
+        room = self._room_within(_ROOM_SHARE if self._move.layers.main_subject is None else 1)
+        before, after = np.maximum(room, _MIN_ROOM_SHARE * self._sides)
         center = before / (before + after) * (self._sides - 1)
         if (main := self._move.layers.main_card) is None:
             return center
@@ -141,7 +148,7 @@ class Shot:
         least, most = self._margins(poses)
         least_share = max(0, *(least.sum(0) / self._sides))  # no frame is wider than the photo, with made-up edges all around
         if (least > most).any() or least_share > (most.sum(0) / self._sides).min():
-            return "the subject would be cropped"
+            return "too little of the photo would stay in view" if layers.main_subject is None else "the subject would be cropped"
         return None
 
     def _greatest_strength(self, too_great: float) -> float:

@@ -5,12 +5,14 @@ from __future__ import annotations
 import numpy as np
 import pytest
 import skimage.data
+import torch
 
 import vidgen
 from tests.animation.test_cinemagraph_bodies import detecting, with_red
 from tests.animation.test_cinemagraph_fluids import PHOTO, SIZE, flows
 from tests.animation.test_cinemagraph_wind_flames_camera import NOTHING, box, filmed, loop, recognizing, standing
 from vidgen.animation.cinemagraph import head
+from vidgen.animation.cinemagraph.bodies import find_bodies
 from vidgen.animation.cinemagraph.contents import PhotoContents
 from vidgen.animation.cinemagraph.corridor import Corridor, Drive
 from vidgen.animation.cinemagraph.depth import under
@@ -24,6 +26,8 @@ from vidgen.animation.clips import loop_gap
 from vidgen.errors import ConfigError, InputError
 from vidgen.labeling.street import TABLE, StreetLabels
 from vidgen.media.imaging.masks import components, overlap
+from vidgen.models.networks.frozen import IMAGENET_DEVIATION, IMAGENET_MEAN, normalized
+from vidgen.models.weights import hub
 
 BOAT = box((90, 110), (80, 160)) | box((30, 90), (116, 124))
 THING = box((60, 120), (100, 140))
@@ -365,3 +369,37 @@ def test_a_tiny_flag_does_not_keep_the_camera_still(monkeypatch, side, moves):
 def test_a_real_cup_steams_from_its_opening(real_weights):
     regions = vidgen.animate(skimage.data.coffee(), steering=Steering(pointers=[("steam", "auto")])).motion.regions
     assert np.argwhere(regions == RegionKind.STEAM_SOURCE).mean(0) == pytest.approx((110, 290), abs=40)
+
+
+HULLS = [box((120, 160), (left, left + 50)) for left in (40, 90, 140)]
+
+
+@pytest.mark.parametrize(("probability", "num_boats"), [(0.9, 3), (0.02, 0)])
+def test_moored_boats_that_the_photo_cuts_off_rock_each_by_itself_but_benches_do_not(monkeypatch, probability, num_boats):
+    recognizing(monkeypatch, sky=np.s_[:7], lake=np.s_[7:], thing=np.s_[12:, 4:19])
+    outlining_red(monkeypatch)
+    monkeypatch.setattr(Outliner, "readings", lambda _, cell, score: [hull for hull in HULLS if hull[int(cell[1]), int(cell[0])]])
+    monkeypatch.setattr("vidgen.animation.cinemagraph.solids.boat_probability", lambda *_: probability)
+    bodies = find_bodies(PhotoContents(with_red(np.any(HULLS, 0))).regions)
+    assert sorted(body.middle.real for body in bodies) == pytest.approx([65, 115, 165][:num_boats], abs=6)
+
+
+def test_a_loop_is_not_saved_without_the_transparency_of_its_photo_unless_that_is_chosen(monkeypatch, tmp_path):
+    cutout = np.dstack([boat_on(monkeypatch, "lake"), np.where(ROWS < 10, 0, 255).astype(np.uint8)])
+    with pytest.raises(InputError, match="would lose the source's transparency"):
+        vidgen.animate(cutout, num_frames=2).save(tmp_path / "loop.apng")
+    assert not list(tmp_path.iterdir())
+    assert vidgen.animate(cutout, num_frames=2).save(tmp_path / "loop.apng", allow_loss=True).is_file()
+    assert vidgen.animate(cutout, num_frames=2).save(tmp_path / "loop.mp4").is_file()
+
+
+@pytest.mark.long
+def test_the_classifier_is_that_of_torchvision(real_weights):
+    from safetensors.torch import load_file
+    from torchvision.models import resnet18
+
+    reference = resnet18().eval()
+    reference.load_state_dict(load_file(hub.fetch(hub.RESNET18) / hub.WEIGHTS))
+    image = torch.rand(1, 3, 96, 96, generator=torch.Generator().manual_seed(0))
+    expected = reference(normalized(image, IMAGENET_MEAN, IMAGENET_DEVIATION)).softmax(1)
+    torch.testing.assert_close(hub.load(hub.CLASSIFIER)(2 * image - 1), expected, atol=1e-5, rtol=1e-3)

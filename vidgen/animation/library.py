@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from vidgen.animation import losses
 from vidgen.animation.cinemagraph import rendering
 from vidgen.animation.cinemagraph.contents import PhotoContents
 from vidgen.animation.cinemagraph.framing import Framing, frame_around, largest_crop
@@ -23,7 +24,7 @@ from vidgen.animation.cinemagraph.pointing import ADDED_MOVEMENTS
 from vidgen.animation.cinemagraph.regions import resize_regions
 from vidgen.animation.cinemagraph.steering import Steering, largest_side, steered_motion, steered_regions
 from vidgen.animation.images import MAX_SIDE, InputImage, difference_mask, frozen, read_image, size_text
-from vidgen.animation.options import Purpose, Shape, SingleImageOptions, Walk
+from vidgen.animation.options import Purpose, Shape, SingleImageOptions, Walk, is_plain_loop
 from vidgen.animation.results import Animation, Plan
 from vidgen.animation.weather import add_weather
 from vidgen.errors import ConfigError, InputError
@@ -98,6 +99,9 @@ def animate(
     animation = _animate(
         opened, walk, options, steering, like, frame_rate, allow_truncated=allow_truncated, may_stand=bool(falling)
     )
+    kept = kept_features(opened, walk, options, steering, is_overdrawn=bool(like or falling))
+    unkept = [name for name in losses.held_by(opened, allow_truncated=allow_truncated) if name not in kept]
+    animation = replace(animation, unkept=unkept)
     return animation if falling is None else add_weather(animation, falling, options.seed)
 
 
@@ -163,6 +167,15 @@ def _animate(
 def is_walk(walk: Walk, options: SingleImageOptions, steering: Steering) -> bool:
     """Whether an image gets a walk through noise, and not a loop of what can move in it."""
     return not steering.needs_flow and (options.method != "auto" or (walk.needs_noise and not steering.chooses_regions))
+
+
+def kept_features(
+    source: PictureLike | ArraySource, walk: Walk, options: SingleImageOptions, steering: Steering, *, is_overdrawn: bool
+) -> list[str]:
+    """Return what of `losses.held_by` an animation keeps. Weather, or the motion of another clip, overdraws transparent parts."""
+    if isinstance(source, ArraySource) or is_clip(source):
+        return [losses.HIGHLIGHTS] if is_plain_loop(walk, options) else []
+    return [losses.TRANSPARENCY] if is_walk(walk, options, steering) and not is_overdrawn else []
 
 
 def _still_in_walk(image: InputImage, steering: Steering) -> np.ndarray | None:

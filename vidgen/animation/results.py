@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from vidgen.animation import losses
 from vidgen.animation.cinemagraph.motion import PhotoMotion
 from vidgen.animation.images import size_text
 from vidgen.media import film
@@ -92,6 +93,7 @@ class Animation:
         timing: of a loop whose frames differ in length; `frame_rate` is then their mean.
         native: the colors and bits of a loop that has more than 8-bit sRGB.
         estimate_depth: for the loop of a photo, returns its disparity, float32 [H,W] from 0 for far to 1 for near.
+        unkept: what the source has and the frames lack, such as "transparency".
     """
 
     frames: Iterator[np.ndarray]
@@ -106,6 +108,7 @@ class Animation:
     timing: Timing | None = None
     native: NativeFrames | None = None
     estimate_depth: Callable[[], np.ndarray] | None = None
+    unkept: Sequence[str] = ()
 
     def __iter__(self) -> Iterator[np.ndarray]:
         return iter(self.frames)
@@ -114,12 +117,15 @@ class Animation:
         """Generate all frames, and return them as one float32 tensor: [T,3,H,W] in 0..1 by default."""
         return to_tensor(self, layout, value_range)
 
-    def save(self, path: str | Path, *, quality: Quality = "good", overwrite: bool = False) -> Path:
+    def save(self, path: str | Path, *, quality: Quality = "good", overwrite: bool = False, allow_loss: bool = False) -> Path:
         """Generate the frames and write them: .mp4 .webm .mkv .gif .apng .webp, or a folder of PNG files.
 
         Raises:
+            InputError: the format could hold what is `unkept`, and the loss is not allowed.
             OutputError: the output exists or cannot be written.
         """
+        if not allow_loss and suffix_of(path) not in WITHOUT_ALPHA:
+            losses.refuse(self.unkept, path)
         with open_writer(self, path, quality=quality, overwrite=overwrite) as write:
             for frame in self.frames:
                 write(frame)

@@ -14,7 +14,7 @@ from pydantic import AfterValidator, Field
 from vidgen.app.commands.footage import Consent
 from vidgen.app.commands.functions import call
 from vidgen.app.commands.one_image import OneImage, Shaped, stated
-from vidgen.errors import ConfigError, InputError
+from vidgen.errors import ConfigError
 from vidgen.media.imaging.weather import FALLING, Weather
 from vidgen.system import durable, file_types, progress
 from vidgen.system.tasks import Argument, Clips, ClipTask, Open, Option, Share, Source, Unused, VideoQuality
@@ -27,7 +27,6 @@ if TYPE_CHECKING:
 _MOVEMENTS = ("sway", "flow", "flicker", "rock", "breathe", "steam", "smoke", "still")
 log = logging.getLogger(__name__)
 
-_HIGHLIGHTS = "highlights above white"
 _OF_WALKS = ("start_scale", "alpha", "beta")
 _MAX_FRAMES = 2000
 """Without a trained model; the patch method holds all frames in memory."""
@@ -221,40 +220,33 @@ class Animate(Shaped, OneImage, Consent, ClipTask):
 
     def placed(self) -> Animate:
         """Set the default output, next to the input."""
+        from vidgen.animation.losses import HIGHLIGHTS
         from vidgen.media.places import result_beside
 
         lost, unkept = self._losses(".mp4")
         self._refuse(unkept)
         if lost == unkept:
             return self.changed(out=result_beside(self.clip, ".mp4"))
-        is_light = _HIGHLIGHTS in lost and _HIGHLIGHTS not in unkept
+        is_light = HIGHLIGHTS in lost and HIGHLIGHTS not in unkept
         return self.changed(out=f"{result_beside(self.clip, '', '-loop')}/" if is_light else result_beside(self.clip, ".mov"))
 
     def _losses(self, suffix: str) -> tuple[list[str], list[str]]:
         """What an animation with this suffix lacks of its input, and the part of that which the method cannot keep."""
-        from vidgen.animation import library
-        from vidgen.animation.options import is_plain_loop
+        from vidgen.animation import library, losses
         from vidgen.media import film
-        from vidgen.media.frames import open_source
         from vidgen.media.sinks import WITHOUT_ALPHA
-        from vidgen.system import file_types
 
-        if self.clip == "-" or file_types.is_model(self.clip):
-            return [], []
-        source = open_source(self.clip, allow_truncated=self.allow_truncated)
-        walk, options, is_clip = self._walk(), self.settings(), library.is_clip(self.clip)
-        keeps_alpha = not (is_clip or self.like or self.weather) and library.is_walk(walk, options, self._steering())
-        features = {
-            "transparency": (source.is_transparent(), keeps_alpha, suffix not in WITHOUT_ALPHA),
-            _HIGHLIGHTS: (source.color.is_float, is_clip and is_plain_loop(walk, options), suffix == film.EXR),
-        }
-        lost = [name for name, (is_there, is_kept, is_held) in features.items() if is_there and not (is_kept and is_held)]
-        return lost, [name for name in lost if not features[name][1]]
+        held = losses.held_by(self.clip, allow_truncated=self.allow_truncated)
+        is_overdrawn = bool(self.like or self.weather)
+        kept = library.kept_features(self.clip, self._walk(), self.settings(), self._steering(), is_overdrawn=is_overdrawn)
+        fits = {losses.TRANSPARENCY: suffix not in WITHOUT_ALPHA, losses.HIGHLIGHTS: suffix == film.EXR}
+        return [name for name in held if not (name in kept and fits[name])], [name for name in held if name not in kept]
 
-    def _refuse(self, lost: list[str]) -> None:
-        if lost and not self.allow_loss:
-            hint = "accept the loss with `allow_loss`, or name an .mp4 or a .gif as the output"
-            raise InputError(f"{self.clip}: this kind of animation would lose its {' and '.join(lost)}", hint=hint)
+    def _refuse(self, unkept: list[str]) -> None:
+        from vidgen.animation import losses
+
+        if not self.allow_loss:
+            losses.refuse(unkept, self.clip)
 
     def suffix(self, *, picture: bool) -> str:
         """Results are videos, even for images."""

@@ -13,13 +13,14 @@ from vidgen.app.studio.loops import DEPTH_BRUSHES
 from vidgen.media.imaging.conditions import resize_image
 from vidgen.models.weights.hub import OfflineError
 
-_STROKE_CELLS = 240
-"""Within a few cells of such a grid, the outline of a stroke moves to the edges of the photo."""
+_STROKE_CELLS, _SPILL_CELLS = 240, 9
+"""Within a square of so many cells of such a grid, the outline of a stroke moves to the edges of the photo."""
 _EDGE_SIDE = 640
 """Those edges are looked for at this size, so that a preview and the saved video agree."""
 _REACH = 0.1
 """Of the photo's longer side; the strongest place within it gives the measure."""
 _LEAST_PEAK, _RAMP = 0.1, (0.2, 0.7)
+"""Between these shares of that measure, a stroke goes from no effect to all of it."""
 _PHOTO_SHARE = 0.25
 """Of the picture of a depth map, so that the user can tell what is where."""
 
@@ -53,7 +54,9 @@ def _fitted(painted: np.ndarray, guide: np.ndarray) -> np.ndarray:
     votes = along_edges(coarse, guide)
     side = round(_REACH * max(guide.shape)) | 1
     peaks = cv2.blur(cv2.dilate(votes, np.ones((side, side), np.uint8)), (side // 2, side // 2))
-    return np.interp(votes / np.maximum(peaks, _LEAST_PEAK), _RAMP, (0, 1)).astype(np.float32)
+    nearby = cv2.blur(cv2.dilate(coarse, np.ones((_SPILL_CELLS, _SPILL_CELLS), np.uint8)), (3, 3))
+    weights = np.interp(votes / np.maximum(peaks, _LEAST_PEAK), _RAMP, (0, 1)).astype(np.float32)
+    return weights * resize_mask(nearby, (guide.shape[0], guide.shape[1]))
 
 
 def depth_picture(disparity: np.ndarray, photo: np.ndarray) -> np.ndarray:

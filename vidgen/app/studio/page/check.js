@@ -45,7 +45,10 @@ function strip({ crops }) {
 
 // The first frame of a shot that decays beside later ones, and the curve.
 function decay({ crops }, plot) {
-  const image = ({ frame }) => make("img", { src: route(`checks/${chosen.id}/frame?frame=${frame}`), alt: `Frame ${frame}`, loading: "lazy" });
+  const image = ({ frame, time }) => {
+    const src = route(`checks/${chosen.id}/frame?frame=${frame}`);
+    return make("span", {}, make("img", { src, alt: `Frame ${frame}`, loading: "lazy" }), make("time", {}, `${time.toFixed(1)} s`));
+  };
   return [make("span", { className: "crops whole" }, ...crops.map(image)), make("img", { className: "plot", src: plot, alt: "The drift over time" })];
 }
 
@@ -97,6 +100,7 @@ function showRanking() {
   const reels = [...checks.videos.map(({ id }) => reelOf(id)).filter(Boolean), ...unchecked];
   $("pair-offer").hidden = state.project.videos.length !== 2 || kindOf(chosen) !== "pictures";
   $("ranking").hidden = reels.length < 2;
+  $(reels.length < 2 ? "verdict" : "ranking").after($("scores"));
   $("winner").textContent = checks.outdated.length ? "" : (rankingOf(chosen)?.conclusion ?? "");
   $("ranks").replaceChildren(...reels.sort((a, b) => isAlike(b) - isAlike(a)).map(entry));
 }

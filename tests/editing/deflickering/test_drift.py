@@ -8,8 +8,9 @@ import pytest
 
 from tests.paired_scenes import write_frames
 from vidgen.app import cli
-from vidgen.editing.deflickering.drift import find_drifts, held_colors
-from vidgen.media.frames import Frame, open_source
+from vidgen.editing.deflickering.drift import DriftFinder, find_drifts, held_colors
+from vidgen.editing.deflickering.exposure import measure_exposure
+from vidgen.media.frames import open_source
 
 NUM_FRAMES = 40
 THERE_AND_BACK = np.interp(np.arange(NUM_FRAMES), (4, 12, 26, 34), (0, 1, 1, 0))
@@ -40,23 +41,28 @@ def worst_error(frames):
 
 def test_a_drift_is_found_with_its_frames_and_whether_it_returns():
     frames = [*STEADY[:10], *hillside(THERE_AND_BACK), *hillside(LASTING)[:20]]
-    returning, lasting = find_drifts(frames, [0] * 10 + [1] * NUM_FRAMES + [2] * 20)
+    returning, lasting = find_drifts(frames, [0] * 10 + [1] * NUM_FRAMES + [2] * 20, measure_exposure(frames).flows)
     assert (returning.scene, returning.returns, lasting.scene, lasting.returns) == (1, True, 2, False)
     assert (returning.frames[0], returning.frames[-1]) == pytest.approx((17, 41), abs=2)
+
+
+def held(frames):
+    finder = DriftFinder([0] * len(frames), measure_exposure(frames).flows)
+    return [held_colors(pixels, finder.add(index, pixels)) for index, pixels in enumerate(frames)]
 
 
 def test_held_colors_keep_depth_alpha_and_highlights():
     pixels = np.insert(hillside(LASTING)[:24].astype(np.float32), 3, 200, axis=3)
     pixels[:, 60:, :4, :3] = 600
-    *_, last = held_colors((Frame(each, 0, "") for each in pixels), [0] * 24, {0})
-    assert np.abs(last.pixels[:56, :, :3] - STEADY[23, :56]).mean() < 4
-    assert (last.pixels[..., 3] == 200).all()
-    assert last.pixels[60:, :4, :3].min() > 580
+    last = held(pixels)[-1]
+    assert np.abs(last[:56, :, :3] - STEADY[23, :56]).mean() < 4
+    assert (last[..., 3] == 200).all()
+    assert last[60:, :4, :3].min() > 580
 
 
 def test_a_scene_without_anything_to_follow_stays_as_it_is():
-    frames = [Frame(np.full((3, 2, 3), level, np.uint8), 0, "") for level in (0, 255, 0)]
-    assert [frame.pixels.max() for frame in held_colors(frames, [0] * 3, {0})] == [0, 255, 0]
+    frames = [np.full((3, 2, 3), level, np.uint8) for level in (0, 255, 0)]
+    assert [pixels.max() for pixels in held(frames)] == [0, 255, 0]
 
 
 @pytest.fixture

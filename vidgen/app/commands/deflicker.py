@@ -188,7 +188,7 @@ def _still_drifts(measured: Measured, result: FrameSource) -> bool:
     if measured.kept or not measured.removed:
         return bool(measured.kept)
     frames = progress.follow(result.native(), f"following the colors of {result.name}", result.num_frames)
-    return bool(find_drifts((frame.pixels for frame in frames), measured.exposure.scenes))
+    return bool(find_drifts((frame.pixels for frame in frames), measured.exposure.scenes, measured.exposure.flows))
 
 
 def _frames_of(finding: Finding, source: FrameSource) -> range:

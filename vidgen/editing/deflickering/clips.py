@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Container, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Literal
 
 import numpy as np
 
-from vidgen.editing.deflickering.drift import Drift, find_drifts, held_colors
-from vidgen.editing.deflickering.exposure import Exposure, measure_exposure
-from vidgen.editing.deflickering.filtering import steadied, toned
+from vidgen.editing.deflickering.drift import Drift, DriftFinder, find_drifts, held_colors
+from vidgen.editing.deflickering.exposure import Exposure, measure_exposure, toned
+from vidgen.editing.deflickering.filtering import steadied
 from vidgen.errors import InputError
-from vidgen.media.frames import FrameSource, write_native
+from vidgen.media.frames import Frame, FrameSource, write_native
 from vidgen.system import progress
 
 
@@ -57,17 +57,21 @@ def deflicker(
     if len(exposure.scenes) < 2:
         raise InputError(f"{source.name}: holds one frame; removing flicker needs at least two")
 
-    pairs = zip(colors("following the colors of"), exposure.tones, strict=False)
-    exposed = (toned(pixels[..., :3], tone) for pixels, tone in pairs)
-    drifts = find_drifts(exposed, exposure.scenes)
-    held = {
-        "never": set(),
-        "if_they_return": {drift.scene for drift in drifts if drift.returns},
-        "always": set(exposure.scenes),
-    }[holds_colors]
+    drifts, held = None, set(exposure.scenes if holds_colors == "always" else ())
+    if holds_colors == "if_they_return":  # which is only known at the end of a scene
+        pairs = zip(colors("following the colors of"), exposure.tones, strict=False)
+        drifts = find_drifts((toned(pixels[..., :3], tone) for pixels, tone in pairs), exposure.scenes, exposure.flows)
+        held = {drift.scene for drift in drifts if drift.returns}
+    finder = DriftFinder(exposure.scenes, exposure.flows)
 
-    frames = held_colors(steadied(native, exposure, strength, boiling), exposure.scenes, held, strength)
-    frames = progress.follow(frames, f"deflickering {source.name}", len(exposure.scenes))
-    write_native(source, frames, out, **options)
+    def results() -> Iterator[Frame]:
+        for index, frame in enumerate(steadied(native, exposure, strength, boiling)):
+            is_held = exposure.scenes[index] in held
+            if is_held or drifts is None:
+                maps = finder.add(index, frame.pixels)
+            yield replace(frame, pixels=held_colors(frame.pixels, maps, strength)) if is_held else frame
+
+    write_native(source, progress.follow(results(), f"deflickering {source.name}", len(exposure.scenes)), out, **options)
+    drifts = finder.drifts() if drifts is None else drifts
     removed = [drift for drift in drifts if drift.scene in held]
     return Measured(exposure, removed, kept=[drift for drift in drifts if drift not in removed])

@@ -10,21 +10,19 @@ Source: He and Sun, "Fast Guided Filter", 2015, for the local maps; here they ar
 from __future__ import annotations
 
 import itertools
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
 
+from vidgen.editing.deflickering.flows import Flows, Sizes, shrunk
 from vidgen.media.color import to_uint8
-from vidgen.media.frames import Frame
 from vidgen.media.imaging.masks import blurred
-from vidgen.media.imaging.motion import confidence, fine_flow, reduced, structure
+from vidgen.media.imaging.motion import FlowField
 
-HEIGHT = 144
-"""Points are followed at no more than this height, to which all pixels below refer."""
-
-_SPACING_PIXELS = 2
+_SPACING_PIXELS = 3
+"""All pixels here are those of the size for light."""
 _GRAIN_PIXELS = 1.0
 """The blur before colors are read."""
 _MIN_CONFIDENCE = 0.5
@@ -73,7 +71,7 @@ class _Points:
     ages: np.ndarray
 
     def __getitem__(self, chosen: np.ndarray) -> _Points:
-        return _Points(self.places[chosen], self.colors[chosen], self.ages[chosen])
+        return _Points(*(each.take(chosen, axis=0) for each in vars(self).values()))
 
     def __add__(self, other: _Points) -> _Points:
         return _Points(*map(np.concatenate, zip(vars(self).values(), vars(other).values(), strict=True)))
@@ -81,7 +79,8 @@ class _Points:
     def read(self, image: np.ndarray) -> np.ndarray:
         """Return the pixels of an image at the points."""
         x, y = np.rint(self.places).astype(int).T
-        return image[y.clip(0, image.shape[0] - 1), x.clip(0, image.shape[1] - 1)]
+        height, width, *channels = image.shape
+        return image.reshape(-1, *channels).take(y.clip(0, height - 1) * width + x.clip(0, width - 1), axis=0)
 
 
 class _ColorMemory:
@@ -89,72 +88,83 @@ class _ColorMemory:
 
     def __init__(self) -> None:
         self._points = _Points(np.zeros((0, 2), np.float32), np.zeros((0, 3), np.float32), np.zeros(0))
-        self._before: np.ndarray | None = None
 
-    def step(self, small: np.ndarray) -> np.ndarray:
-        """Take the next frame, as `_small` gives it, and return the maps that correct it; see `_fitted_maps`."""
-        self._follow(small)
+    def step(self, pixels: np.ndarray, motion: FlowField | None) -> tuple[np.ndarray, float]:
+        """Take the next frame, native pixels, and the motion into it unless it is the first.
+
+        Returns:
+            the maps that correct it (see `_fitted_maps`), and the share of it that has another color than at first.
+        """
+        small = _small(pixels)
+        if motion is not None:
+            self._follow(small, motion)
         maps = _fitted_maps(self._points, small)
-        change = _change_by(maps, small)
+        grid = np.ascontiguousarray(small[::_SPACING_PIXELS, ::_SPACING_PIXELS])
+        change = _change_by(maps, grid)
         squared = np.square(change).sum(axis=2, keepdims=True)
-        self._refill((small + change * squared / (squared + _NOISE**2)).clip(0, 1))
-        return maps
+        self._refill(small.shape[:2], (grid + change * squared / (squared + _NOISE**2)).clip(0, 1))
+        in_lab = _to_lab((grid + change).clip(0, 1)) - _to_lab(grid)
+        return maps, float(np.mean(np.hypot(in_lab[..., 1], in_lab[..., 2]) > _OTHER_COLOR))
 
-    def _follow(self, small: np.ndarray) -> None:
+    def _follow(self, small: np.ndarray, motion: FlowField) -> None:
         """Move the points into a frame, and drop those that are lost."""
-        before, self._before = self._before, structure(to_uint8(255 * small))
-        if before is None:
-            return
-        flow, back = fine_flow(before, self._before), fine_flow(self._before, before)
-        points = self._points[self._points.read(confidence(flow, back)) > _MIN_CONFIDENCE]
-        points = replace(points, places=points.places + points.read(flow), ages=points.ages + 1)
-        self._points = points[np.abs(points.read(_to_lab(small))[:, 0] - points.colors[:, 0]) < _SAME_LIGHTNESS]
+        is_followed = self._points.read(motion.confidence) > _MIN_CONFIDENCE
+        points = replace(self._points, places=self._points.places + self._points.read(motion.flow), ages=self._points.ages + 1)
+        lightness = _to_lab(points.read(small)[None])[0, :, 0]
+        self._points = points[np.flatnonzero(is_followed & (np.abs(lightness - points.colors[:, 0]) < _SAME_LIGHTNESS))]
 
-    def _refill(self, small: np.ndarray) -> None:
-        """Add points with these colors wherever there are none. Where points crowd, the oldest stays."""
-        size = small.shape[:2]
+    def _refill(self, size: tuple[int, ...], colors: np.ndarray) -> None:
+        """Add points with the colors of a grid wherever there are none. Where points crowd, the oldest stays."""
         grid = np.mgrid[: size[0] : _SPACING_PIXELS, : size[1] : _SPACING_PIXELS][::-1].reshape(2, -1).T.astype(np.float32)
-        colors = _to_lab(small)[::_SPACING_PIXELS, ::_SPACING_PIXELS].reshape(-1, 3)
-        points = self._points + _Points(grid, colors, np.zeros(len(grid)))
+        points = self._points + _Points(grid, _to_lab(colors).reshape(-1, 3), np.zeros(len(grid)))
         _, oldest = np.unique(_cells_of(points, size, _SPACING_PIXELS)[0], return_index=True)
         self._points = points[np.sort(oldest)]
 
 
-def find_drifts(frames: Iterable[np.ndarray], scenes: Sequence[int]) -> list[Drift]:
-    """Find the scenes in which surfaces change their color, but not their lightness.
+class DriftFinder:
+    """Finds the scenes in which surfaces change their color, but not their lightness.
 
     Args:
-        frames: native pixels, with a steady exposure.
         scenes: the number of each frame's scene.
     """
-    drifts = []
-    for scene, members in itertools.groupby(zip(itertools.count(), frames, scenes), key=lambda member: member[2]):
-        memory = _ColorMemory()
-        shares = {index: _changed_share(memory, _small(pixels)) for index, pixels, _ in members}
-        changed = [index for index, share in shares.items() if share > _LEAST_SHARE]
-        if len(changed) >= _LEAST_FRAMES:
-            drifts.append(Drift(scene, range(changed[0], changed[-1] + 1), returns=changed[-1] < max(shares)))
-    return drifts
+
+    def __init__(self, scenes: Sequence[int], flows: Flows) -> None:
+        self._scenes, self._flows = scenes, flows
+        self._memory = _ColorMemory()
+        self._changed: list[int] = []
+
+    def add(self, index: int, pixels: np.ndarray) -> np.ndarray:
+        """Take the next frame of a scene, native pixels with a steady exposure. Return the maps that give it its first colors."""
+        is_first = not index or self._scenes[index - 1] != self._scenes[index]
+        if is_first:
+            self._memory = _ColorMemory()
+        maps, share = self._memory.step(pixels, None if is_first else self._flows[index].forward)
+        if share > _LEAST_SHARE:
+            self._changed.append(index)
+        return maps
+
+    def drifts(self) -> list[Drift]:
+        """List what has been found."""
+        by_scene = ((scene, list(members)) for scene, members in itertools.groupby(self._changed, self._scenes.__getitem__))
+        return [
+            Drift(scene, range(changed[0], changed[-1] + 1), returns=scene in self._scenes[changed[-1] + 1 : changed[-1] + 2])
+            for scene, changed in by_scene
+            if len(changed) >= _LEAST_FRAMES
+        ]
 
 
-def _changed_share(memory: _ColorMemory, small: np.ndarray) -> float:
-    """Take the next frame, and return the share of it that has another color than at first."""
-    corrected = (small + _change_by(memory.step(small), small)).clip(0, 1)
-    change = _to_lab(corrected) - _to_lab(small)
-    return float(np.mean(np.hypot(change[..., 1], change[..., 2]) > _OTHER_COLOR))
+def find_drifts(frames: Iterable[np.ndarray], scenes: Sequence[int], flows: Flows) -> list[Drift]:
+    """Give all frames of a clip to a `DriftFinder`."""
+    finder = DriftFinder(scenes, flows)
+    for index, pixels in zip(range(len(scenes)), frames, strict=False):
+        finder.add(index, pixels)
+    return finder.drifts()
 
 
-def held_colors(frames: Iterable[Frame], scenes: Sequence[int], chosen: Container[int], strength: float = 1.0) -> Iterator[Frame]:
-    """Yield the frames of a clip, native pixels. In the chosen scenes, each surface keeps the color that it had first."""
-    for scene, members in itertools.groupby(zip(frames, scenes, strict=False), key=lambda member: member[1]):
-        memory = _ColorMemory()
-        for frame, _ in members:
-            yield replace(frame, pixels=_held(memory, frame.pixels, strength)) if scene in chosen else frame
-
-
-def _held(memory: _ColorMemory, pixels: np.ndarray, strength: float) -> np.ndarray:
+def held_colors(pixels: np.ndarray, maps: np.ndarray, strength: float = 1.0) -> np.ndarray:
+    """Apply the maps of a `DriftFinder` to their frame, native pixels."""
     result = pixels.astype(np.float32)
-    result[..., :3] += 255 * strength * _change_by(memory.step(_small(pixels)), (result[..., :3] / 255).clip(0, 1))
+    result[..., :3] += 255 * strength * _change_by(maps, (result[..., :3] / 255).clip(0, 1))
     return to_uint8(result) if pixels.dtype == np.uint8 else result
 
 
@@ -164,15 +174,15 @@ def _fitted_maps(points: _Points, small: np.ndarray) -> np.ndarray:
     if not len(cells):
         return np.zeros((*shape, 4, 3), np.float32)
     colors = points.read(small)
-    wanted = np.column_stack([points.read(_to_lab(small))[:, 0], points.colors[:, 1:]])
+    wanted = np.column_stack([_to_lab(colors[None])[0, :, 0], points.colors[:, 1:]])
     change = cv2.cvtColor(wanted[None], cv2.COLOR_Lab2RGB)[0] - colors
     terms = np.column_stack([colors, np.ones(len(colors))])
     weights = np.square(points.ages / points.ages.mean())
 
     # The normal equations of each cell: 4 columns for the terms, and 3 for the change.
-    products = (weights[:, None] * terms)[:, :, None] * np.column_stack([terms, change])[:, None, :]
-    sums = [np.bincount(cells, column, shape[0] * shape[1]).reshape(shape) for column in products.reshape(len(cells), -1).T]
-    equations = np.dstack([blurred(each.astype(np.float32), _REACH_CELLS) for each in sums]).reshape(*shape, 4, -1)
+    factors = np.vstack([terms.T, change.T])
+    sums = [np.bincount(cells, term * factor, shape[0] * shape[1]) for term in weights * factors[:4] for factor in factors]
+    equations = blurred(np.stack(sums, axis=1).reshape(*shape, -1), _REACH_CELLS).reshape(*shape, 4, -1)
     total_weight = equations[..., 3:, 3:4]
     ridge = _RIDGE * total_weight * np.diag([1, 1, 1, 0]) + _LEAST_WEIGHT * np.eye(4)
     return np.linalg.solve(equations[..., :4] + ridge, equations[..., 4:]).astype(np.float32)
@@ -194,7 +204,7 @@ def _cells_of(points: _Points, size: Sequence[int], cell_pixels: int) -> tuple[n
 
 def _small(pixels: np.ndarray) -> np.ndarray:
     """Reduce native pixels to the colors that points read, float32 [h,w,3] in 0..1."""
-    return blurred(reduced(pixels, HEIGHT)[..., :3].astype(np.float32) / 255, _GRAIN_PIXELS).clip(0, 1)
+    return blurred(shrunk(pixels, Sizes.of(pixels).light)[..., :3].astype(np.float32) / 255, _GRAIN_PIXELS).clip(0, 1)
 
 
 def _to_lab(small: np.ndarray) -> np.ndarray:

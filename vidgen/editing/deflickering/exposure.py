@@ -5,14 +5,16 @@ from __future__ import annotations
 import itertools
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from functools import reduce
 
+import cv2
 import numpy as np
 
+from vidgen.editing.deflickering.flows import Flows, Sizes, shrunk
 from vidgen.media.color import to_uint8
 from vidgen.media.imaging.cuts import find_cuts
-from vidgen.media.imaging.motion import flow_both_ways, reduced, structure, warp
+from vidgen.media.imaging.motion import structure, warp
 
-HEIGHT = 144
 REACH = 12
 """Number of frames on either side that define how bright a frame should be."""
 
@@ -27,8 +29,8 @@ _CLIPPED = 4.0
 _FLAT = 4.0
 """Deviation in levels, below which a channel gets only an offset."""
 _MOST_GAIN = 3.0
-_NUM_REFITS, _INLIER_MEDIANS = 3, 3
-"""A tone is fitted so often, each time to the pixels whose error was within so many medians."""
+_NUM_REFITS, _INLIER_MEDIANS = 2, 3
+"""A tone is fitted again so often, each time to the pixels whose error was within so many medians."""
 _SIDE = 6
 """Frames on either side, against which a step or an outlier is judged."""
 _LEAST_STEP, _STEP_OVER_FLICKER = 8.0, 4.0
@@ -52,21 +54,25 @@ class Exposure:
         scenes: number of the scene of each frame.
         tones: correction of the brightness and color of each frame.
         outliers: frames far darker or brighter than those around them, such as a failed capture or a flash; they affect no other.
+        flows: between its frames.
     """
 
     scenes: list[int]
     tones: list[Tone]
     outliers: set[int]
+    flows: Flows
 
 
 def measure_exposure(frames: Iterable[np.ndarray]) -> Exposure:
-    """Measure the frames of a clip, native pixels, in one pass; keeps only a few numbers of each."""
+    """Measure the frames of a clip, native pixels, in one pass."""
     changes = _Changes()
     firsts = {*find_cuts(changes.watch(frames)), *changes.lost}
     firsts |= set(_lasting_steps(changes.steps, sorted(firsts)))
     scenes = list(itertools.accumulate(int(index in firsts) for index in range(len(changes.levels))))
     outliers = _outliers(np.array(changes.levels))
-    return Exposure(scenes, [_steady(index, scenes, changes.tones, outliers) for index in range(len(scenes))], outliers)
+    return Exposure(
+        scenes, [_steady(index, scenes, changes.tones, outliers) for index in range(len(scenes))], outliers, changes.flows
+    )
 
 
 class _Changes:
@@ -84,33 +90,47 @@ class _Changes:
         self.tones: list[Tone] = []
         self.steps: list[float] = []
         self.lost: list[int] = []
+        self.flows = Flows()
 
     def watch(self, frames: Iterable[np.ndarray]) -> Iterator[np.ndarray]:
         """Yield the frames, small and with equal brightness and contrast, so that pumping does not look like a cut."""
         before: tuple[np.ndarray, np.ndarray] | None = None
         for pixels in frames:
-            small = reduced(pixels, HEIGHT)
+            small = shrunk(pixels, Sizes.of(pixels).light)
             if small.shape[2] == 4:  # hidden colors become black, which counts as clipped
                 small = small[..., :3] * (small[..., 3:] > _MEAN)
             now = small.astype(np.float32), structure(to_uint8(small))
             if before is not None:
                 self._compare(before, now)
             before = now
-            self.levels.append(now[0].mean((0, 1)))
-            gain = min(_MOST_GAIN, _DEVIATION / max(1.0, float(now[0].std())))
-            yield ((now[0] - now[0].mean()) * gain + _MEAN).clip(0, 255).astype(np.uint8)
+            level, deviations = _moments(now[0])
+            self.levels.append(level)
+            gain = min(_MOST_GAIN, _DEVIATION / max(1.0, float(np.sqrt(np.square(deviations).mean() + level.var()))))
+            yield cv2.addWeighted(now[0], gain, now[0], 0, _MEAN - gain * level.mean(), dtype=cv2.CV_8U)
 
     def _compare(self, before: tuple[np.ndarray, np.ndarray], now: tuple[np.ndarray, np.ndarray]) -> None:
-        motion = flow_both_ways(before[1], now[1])[0]
+        motion = self.flows.add(before[1], now[1]).forward
         seen = motion.confidence > _MIN_CONFIDENCE
         if seen.mean() < _LEAST_FOLLOWED:
             self.lost.append(len(self.levels))
-        in_place = np.abs(now[0] - before[0]).sum(2)
-        seen &= in_place >= _OVERLAY * np.median(in_place)
+        in_place = cv2.transform(cv2.absdiff(now[0], before[0]), np.ones((1, 3)))
+        seen &= in_place >= _OVERLAY * np.median(in_place[::3, ::3])
         gain, offset = tone = _tone_change(before[0], warp(now[0], motion.flow), seen)
-        level = before[0].mean((0, 1))
+        level = self.levels[-1]
         self.tones.append(tone)
         self.steps.append(float((gain * level + offset - level).mean()))
+
+
+def toned(colors: np.ndarray, tone: Tone, strength: float = 1.0) -> np.ndarray:
+    """Correct the brightness and color of a whole frame, [H,W,3]."""
+    gain, offset = tone
+    return cv2.transform(colors, np.column_stack([np.diag(1 + strength * (gain - 1)), strength * offset]))
+
+
+def _moments(colors: np.ndarray, mask: np.ndarray | None = None) -> tuple[np.ndarray, np.ndarray]:
+    """The mean and the deviation of each channel."""
+    mean, deviation = cv2.meanStdDev(colors, mask=None if mask is None else mask.view(np.uint8))
+    return mean.ravel(), deviation.ravel()
 
 
 def _tone_change(first: np.ndarray, second: np.ndarray, seen: np.ndarray) -> Tone:
@@ -118,20 +138,23 @@ def _tone_change(first: np.ndarray, second: np.ndarray, seen: np.ndarray) -> Ton
 
     Mean and deviation are matched, which is symmetric; a regression would flatten the image a little with every step.
     """
-    clipped = (np.minimum(first, second).min(2) < _CLIPPED) | (np.maximum(first, second).max(2) > 255 - _CLIPPED)
-    used = seen & ~clipped
+    unclipped = np.full(3, _CLIPPED), np.full(3, 255 - _CLIPPED)
+    used = seen & (cv2.inRange(first, *unclipped) & cv2.inRange(second, *unclipped) > 0)
     if used.mean() < _LEAST_FOLLOWED / 2:
         return np.ones(3), np.zeros(3)
-    one, other = first[used].astype(np.float64), second[used].astype(np.float64)
-    keep = np.ones(len(one), bool)
+    tone = _matched(first, second, used)
     for _ in range(_NUM_REFITS):
-        deviations = one[keep].std(0), other[keep].std(0)
-        is_flat = np.minimum(*deviations) < _FLAT
-        gain = np.where(is_flat, 1, deviations[1] / np.maximum(deviations[0], 1)).clip(1 / _MOST_GAIN, _MOST_GAIN)
-        offset = other[keep].mean(0) - gain * one[keep].mean(0)
-        wrong = np.abs(one * gain + offset - other).max(1)
-        keep = wrong <= max(1.0, _INLIER_MEDIANS * float(np.median(wrong)))
-    return gain, offset
+        wrong = reduce(np.maximum, cv2.split(cv2.absdiff(toned(first, tone), second)))
+        keep = used & (wrong <= max(1.0, _INLIER_MEDIANS * float(np.median(wrong[used][::5]))))
+        tone = _matched(first, second, keep)
+    return tone
+
+
+def _matched(first: np.ndarray, second: np.ndarray, mask: np.ndarray) -> Tone:
+    (mean, deviation), (other_mean, other_deviation) = _moments(first, mask), _moments(second, mask)
+    is_flat = np.minimum(deviation, other_deviation) < _FLAT
+    gain = np.where(is_flat, 1, other_deviation / np.maximum(deviation, 1)).clip(1 / _MOST_GAIN, _MOST_GAIN)
+    return gain, other_mean - gain * mean
 
 
 def _lasting_steps(steps: list[float], firsts: list[int]) -> list[int]:

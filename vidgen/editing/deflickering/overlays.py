@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import reduce
 
 import cv2
@@ -20,23 +20,37 @@ _DRIFT = 0.1
 
 @dataclass
 class _Pending:
-    """A frame before and after its correction; for each pixel, the allowed drift and the least ratio of the two ranges in a run."""
+    """A frame before and after its correction.
+
+    Attributes:
+        claims: for each run that it is part of, the flat indices of pixels that were steadier before, and how far to restore them.
+    """
 
     before: np.ndarray
     after: np.ndarray
-    drift: np.ndarray
-    ratio: np.ndarray
+    claims: list[tuple[np.ndarray, np.ndarray]] = field(default_factory=list)
+
+    def at(self, places: np.ndarray) -> list[np.ndarray]:
+        """Some pixels before and after, [N,1,3] both."""
+        return [each.reshape(-1, 1, 3).take(places, axis=0) for each in (self.before, self.after)]
 
     def result(self) -> np.ndarray:
-        restored = (2 - _STEADIER * self.ratio).clip(0, 1)
-        return cv2.blendLinear(self.before, self.after, restored, 1 - restored)
+        if not self.claims:
+            return self.after
+        restored = np.zeros(self.after.shape[:2], np.float32)
+        for places, shares in self.claims:
+            restored.put(places, np.maximum(restored.take(places), shares))
+        places = np.flatnonzero(restored > 0)
+        result, shares = self.after.copy(), restored.take(places)
+        result.reshape(-1, 1, 3)[places] = cv2.blendLinear(*self.at(places), shares[:, None], 1 - shares[:, None])
+        return result
 
 
 def keep_overlays(pairs: Iterable[tuple[np.ndarray, np.ndarray]]) -> Iterator[tuple[np.ndarray, np.ndarray]]:
     """Frames before and after a correction, uint8 or float32 [H,W,3], with steady pixels restored in the latter."""
     run: deque[_Pending] = deque()
     for before, after in pairs:
-        run.append(_Pending(before, after, _DRIFT * _range([before, after]), np.ones(before.shape[:2], np.float32)))
+        run.append(_Pending(before, after))
         if len(run) == _RUN:
             _compare(run)
             yield run[0].before, run.popleft().result()
@@ -44,11 +58,18 @@ def keep_overlays(pairs: Iterable[tuple[np.ndarray, np.ndarray]]) -> Iterator[tu
 
 
 def _compare(run: deque[_Pending]) -> None:
-    before, after = _range([frame.before for frame in run]), _range([frame.after for frame in run]) + 1e-3
+    before, after = _range([frame.before for frame in run]), _range([frame.after for frame in run])
+    candidates = np.flatnonzero(cv2.addWeighted(after, 1, before, -_STEADIER / 2, 0) > 0)
+    if not candidates.size:
+        return
+    before, after = (each.take(candidates).astype(np.float32) for each in (before, after))
     for frame in run:
-        np.minimum(frame.ratio, (before + frame.drift) / after, out=frame.ratio)
+        drift = np.float32(_DRIFT) * _range(frame.at(candidates)).ravel()
+        shares = (2 - _STEADIER * (before + drift) / (after + 1e-3)).clip(max=1)
+        if (is_steadier := shares > 0).any():
+            frame.claims.append((candidates[is_steadier], shares[is_steadier]))
 
 
 def _range(frames: list[np.ndarray]) -> np.ndarray:
-    """The largest difference between any two frames in any channel, float32 [H,W]."""
-    return reduce(np.maximum, cv2.split(reduce(np.maximum, frames) - reduce(np.minimum, frames))).astype(np.float32)
+    """The largest difference between any two frames in any channel, [H,W]."""
+    return reduce(np.maximum, cv2.split(reduce(np.maximum, frames) - reduce(np.minimum, frames)))

@@ -147,7 +147,7 @@ def sides(past: Sequence[Station], center: Station, future: Sequence[Station]) -
 def neighbors(past: Sequence[Station], center: Station, future: Sequence[Station]) -> Iterator[Neighbor]:
     """Follow all pixels of a frame into the others of its window and shot."""
     for direction, side in sides(past, center, future).items():
-        paths = accumulate((step for step, _ in side), _chained)
+        paths = accumulate((step for step, _ in side), FlowField.then)
         for distance, (path, (_, there)) in enumerate(zip(paths, side, strict=True), 1):
             trust = path.confidence * _likeness(_pulled(there.colors, path.flow), center.colors)
             yield Neighbor(direction * distance, there, path.flow, trust)
@@ -166,10 +166,6 @@ def followed(center: Station, side: Side, rows: np.ndarray, columns: np.ndarray)
         values.append(_sampled(there.values, (places + 0.5) * scale - 0.5, cv2.INTER_NEAREST).ravel())
         trusts.append((sure * _likeness(_sampled(there.colors, places), colors)).ravel())
     return np.stack(values)[:, : len(rows)], np.stack(trusts)[:, : len(rows)]
-
-
-def _chained(path: FlowField, step: FlowField) -> FlowField:
-    return FlowField(path.flow + _pulled(step.flow, path.flow), path.confidence * _pulled(step.confidence, path.flow))
 
 
 def trust_at(others: Sequence[Neighbor], rows: np.ndarray, columns: np.ndarray, size: tuple[int, ...]) -> np.ndarray:

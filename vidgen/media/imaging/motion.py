@@ -40,6 +40,10 @@ class FlowField:
     flow: np.ndarray
     confidence: np.ndarray
 
+    def then(self, step: FlowField) -> FlowField:
+        """Go on from where this flow leads, by a further one."""
+        return FlowField(self.flow + warp(step.flow, self.flow), self.confidence * warp(step.confidence, self.flow))
+
 
 def estimate_flow(here: np.ndarray, there: np.ndarray, search: DisSearch) -> np.ndarray:
     """Flow from one image into another; both are uint8, RGB [H,W,3] or gray [H,W]."""

@@ -13,7 +13,7 @@ from tests.media_clips import smooth_frames, write_clip
 from vidgen.app.cli import main
 from vidgen.app.pages.paper import paper_files
 from vidgen.errors import PartialFailure
-from vidgen.evaluation import Report, compare_models
+from vidgen.evaluation import Report, compare_models, networks
 from vidgen.evaluation.intervals import share_of
 from vidgen.evaluation.model_comparison import ModelComparison
 from vidgen.evaluation.report import DriftCurve
@@ -93,3 +93,34 @@ def test_one_command_writes_the_table_over_the_prompts_that_all_models_have(tmp_
     assert not Path("other").exists()
     with pytest.raises(PartialFailure, match="could not be checked for b/b_hen"):
         compare_models("a", "b", fail_if=["frame_diff>1"], consistency=False).enforce()
+
+
+@pytest.mark.long
+def test_stored_scores_give_the_table_of_their_videos(tmp_path: Path, monkeypatch, capsys) -> None:
+    monkeypatch.chdir(tmp_path)
+    for model, length in {"a": 3, "b": 4}.items():
+        Path(model).mkdir()
+        for name in ("cat", "cat-audio", "dog"):
+            write_clip(Path(model, f"{name}.mp4"), smooth_frames(length + (name == "dog")))
+        assert main(["evaluate", model, "--no-consistency", "-o", f"scores/{model}"]) == 0
+    assert main(["evaluate", "a", "b", "--no-consistency", "--paper", "measured"]) == 0
+    assert main(["evaluate", "scores/a", "scores/b", "--paper", "stored"]) == 0
+    assert Path("stored/table.md").read_bytes() == Path("measured/table.md").read_bytes()
+    assert list(compare_models("scores/a", "scores/b").clips) == ["cat", "dog"]
+    assert main(["evaluate", "scores/a", "b"]) == 2
+    assert "b: holds no scores" in capsys.readouterr().err
+    assert main(["evaluate", "scores/a", "scores/b", "--fail-on-findings"]) == 2
+    assert "--fail-on-findings: applies to videos" in capsys.readouterr().err
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("more", [["--target", "clips/cat.mp4"], ["-o", "scores"]])
+def test_a_folder_loads_its_networks_once(tmp_path: Path, monkeypatch, more: list[str]) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("clips").mkdir()
+    for name in ("cat", "dog"):
+        write_clip(Path("clips", f"{name}.mp4"), smooth_frames(3))
+    load, loads = networks._load_networks, []
+    monkeypatch.setattr(networks, "_load_networks", lambda *arguments: loads.append(arguments) or load(*arguments))
+    assert main(["evaluate", "clips", "--no-consistency", *more]) == 0
+    assert len(loads) == 1

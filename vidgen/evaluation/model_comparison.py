@@ -9,12 +9,13 @@ from itertools import combinations
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from vidgen.errors import InputError, PartialFailure, printable
+from vidgen.errors import ConfigError, InputError, PartialFailure, printable
 from vidgen.evaluation import ranking
 from vidgen.evaluation.copies import without_copies
 from vidgen.evaluation.intervals import CONFIDENCE, Estimate, mean_of, share_of
 from vidgen.evaluation.pairing import pair_names
 from vidgen.evaluation.report import CONSISTENCY, MOTION, NOTHING_MOVES, STEADINESS, Report, aligned
+from vidgen.evaluation.stored import holds_scores, read_scores
 from vidgen.media.frames import list_sources
 from vidgen.media.paths import few
 
@@ -249,15 +250,19 @@ def compare_models(
 ) -> ModelComparison:
     """Measure the videos that `pair_names` finds in the folders of all models; `options` are those of `evaluate`.
 
+    The folders may instead all hold stored scores, with a JSON file for each clip; those take no options.
+
     Args:
         rank_by: "steadiness"; or "consistency" or "drift", which download DINOv2 once.
 
     Raises:
         InputError: no name is in all folders, or unreadable videos leave none.
+        ConfigError: stored scores come with options, or with folders of videos.
     """
     places = (first, second, *others)
     names = tuple(ranking.short_names([Path(place) for place in places]))
-    folders = _clips_by_name(*places)
+    stored = _stored_scores(places, options)
+    folders = _clips_by_name(places, [list(each) for each in stored] or [without_copies(list_sources(place)) for place in places])
     partners = [pair_names(folders[0], folder) for folder in folders]
     shared = {
         clip: [folder[pairs[clip]] for folder, pairs in zip(folders, partners, strict=True)]
@@ -269,7 +274,9 @@ def compare_models(
         hint = f"give the videos of a clip the same name in {where}; to rank all videos instead, name each one"
         raise InputError(f"{' and '.join(map(printable, places))}: no video has the same name in {where}", hint=hint)
     videos = list(dict.fromkeys(video for row in shared.values() for video in row))
-    reports, unreadable = ranking.measure_all(videos, ranking.options_for(rank_by, options))
+    measuring = ranking.options_for(rank_by, options)
+    known = {file: report for each in stored for file, report in each.items()}
+    reports, unreadable = (known, []) if stored else ranking.measure_all(videos, measuring)
     complete = {clip: tuple(reports[video] for video in row) for clip, row in shared.items() if reports.keys() >= set(row)}
     if not complete:
         raise InputError(f"no clip can be read in all folders; first error: {unreadable[0]}")
@@ -279,9 +286,21 @@ def compare_models(
     return ModelComparison(names, complete, unpaired, unreadable, rank_by, is_gated)
 
 
-def _clips_by_name(*places: str | Path) -> list[dict[str, Path]]:
+def _stored_scores(places: Sequence[str | Path], options: Mapping[str, Any]) -> list[dict[Path, Report]]:
+    """Read the reports of each model; none if the places hold videos."""
+    others = [place for place in places if not holds_scores(place)]
+    if len(others) == len(places):
+        return []
+    if others:
+        hint = "first store its scores too, with `out`"
+        raise ConfigError(f"{printable(others[0])}: holds no scores, but another folder does", hint=hint)
+    if options:
+        raise ConfigError(f"`{min(options)}`: applies to videos, but the folders hold stored scores")
+    return [read_scores(Path(place)) for place in places]
+
+
+def _clips_by_name(places: Sequence[str | Path], listed: Sequence[Sequence[Path]]) -> list[dict[str, Path]]:
     """Name the clips of several folders alike: with their subfolders, if any folder needs those to tell its clips apart."""
-    listed = (without_copies(list_sources(place)) for place in places)
     found = [dict(zip(ranking.short_names(clips), clips, strict=True)) for clips in listed]
     needs_subfolders = any(len(Path(name).parts) > 1 for clips in found for name in clips)
     if not (needs_subfolders and all(Path(place).is_dir() for place in places)):

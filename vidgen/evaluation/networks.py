@@ -17,6 +17,7 @@ from torch import Tensor
 from vidgen.errors import CheckpointError, ConfigError, MissingExtraError, install_hint
 from vidgen.evaluation.catalog import WEIGHTS as WEIGHTS
 from vidgen.evaluation.catalog import PublishedWeights as PublishedWeights
+from vidgen.evaluation.keeping import kept
 from vidgen.evaluation.metrics.backbones import (
     ClipTransformer,
     DinoTransformer,
@@ -103,6 +104,11 @@ def load_networks(names: Iterable[str], files: Mapping[str, WeightsFile]) -> tup
         CheckpointError: a file is missing, damaged, has another checksum, or is for another network.
         MissingExtraError: the small files that torchmetrics includes are not among `files`, and it is not installed.
     """
+    names = tuple(names)
+    return kept((names, *files.items(), str(current_device())), partial(_load_networks, names, files))
+
+
+def _load_networks(names: Iterable[str], files: Mapping[str, WeightsFile]) -> tuple[MetricNetworks, dict[str, WeightsUsed]]:
     loader = _Loader(files)
     for name in names:
         if name in ("lpips", "dists"):

@@ -13,6 +13,7 @@ import numpy as np
 
 from vidgen.errors import ConfigError, DamagedVideoError, InputError, PartialFailure, QualityGateError, printable
 from vidgen.evaluation.copies import without_copies
+from vidgen.evaluation.keeping import keeping
 from vidgen.evaluation.kinds import DRIFT
 from vidgen.evaluation.metrics.score import base_of
 from vidgen.evaluation.protocols import find_protocol
@@ -217,7 +218,7 @@ def measure_all(clips: Sequence[Path], options: Mapping[str, Any]) -> tuple[dict
     if options.get("fps") is None and options.get("compare_fps") is None:
         options = {**options, "compare_fps": rate}
     reports, readable = {}, [clip for clip in clips if clip not in errors]
-    with side_by_side(partial(evaluate, **{**options, "findings": True}), readable, MAX_CLIPS_AT_ONCE) as results:
+    with keeping({}), side_by_side(partial(evaluate, **{**options, "findings": True}), readable, MAX_CLIPS_AT_ONCE) as results:
         for clip, result in zip(readable, progress.follow(results, "measuring videos", len(readable)), strict=True):
             try:
                 reports[clip] = result()

@@ -7,7 +7,7 @@ import os
 import re
 import sys
 import webbrowser
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
@@ -18,6 +18,7 @@ import pydantic
 from vidgen.app.commands.maps import KindTask, MapInputs
 from vidgen.errors import ConfigError, printable
 from vidgen.evaluation.catalog import list_metrics, named_metrics
+from vidgen.evaluation.keeping import keeping
 from vidgen.evaluation.protocols import ProtocolName
 from vidgen.models.weights.devices import on_device
 from vidgen.models.weights.hub import OfflineError
@@ -79,6 +80,8 @@ _OPTIONS_OF_MAPS = (
     ),
     *("fail_if", "fail_on_findings", "strict", "device", "threads", "no_cache", "list_metrics", "schema_"),
 )
+_OPTIONS_OF_SCORES = ("clips", "compare", "rank_by", "open", "table", "csv", "paper", "strict", "overwrite", "threads", "strides")
+"""Those that stored scores take; `for_terminal` sets the last."""
 Numbers = Annotated[str, pydantic.AfterValidator(_numbers)]
 Rate = Annotated[str, pydantic.AfterValidator(_rate)]
 
@@ -86,7 +89,8 @@ Rate = Annotated[str, pydantic.AfterValidator(_rate)]
 class Evaluate(MapInputs, KindTask):
     """Check whether a video is steady, and measure its quality.
 
-    Several videos, or a folder of them, are ranked. Several folders are compared clip by clip, as the outputs of several models.
+    Several videos, or a folder of them, are ranked. Several folders are compared clip by clip, as the outputs of several models;
+    they hold videos, or the scores that -o has written.
 
     Label maps, depth and mattes get the scores of their field; --source is their footage, and --target their truth.
 
@@ -260,6 +264,16 @@ class Evaluate(MapInputs, KindTask):
         others = (*(entry.partition("=")[2] for entry in self.compare), self.reference_set, self.styles)
         return [file for where in others if where for file in files_read(where)]
 
+    def begin(self) -> Callable[[Evaluate, durable.Claim], Any]:
+        """The clips of a batch share their networks."""
+        loaded: dict[Hashable, Any] = {}
+
+        def run(task: Evaluate, claim: durable.Claim) -> Any:
+            with keeping(loaded):
+                return task.run(claim)
+
+        return run
+
     def run(self, claim: durable.Claim) -> Any:
         """Measure a video and write its scores if requested, even if they fail a gate."""
         if self.list_metrics:
@@ -270,7 +284,7 @@ class Evaluate(MapInputs, KindTask):
             return json_schema()
         self._check_files_exist()
         if self.paper is not None and not self._compares_models():
-            raise ConfigError("`paper`: needs two or more folders of videos, one for each model, and no `out`")
+            raise ConfigError("`paper`: needs two or more folders of videos or of scores, one for each model, and no `out`")
         with on_device(self.device):
             try:
                 return self.for_inputs()._evaluate()  # a batch may mix pictures and label maps
@@ -295,7 +309,9 @@ class Evaluate(MapInputs, KindTask):
         if self.map_kind is not None:
             return self._hand_over(self._measure_maps())
         others, options = self._others(), options_for(self.rank_by, self._options())
-        if self.out is None and (self._ranks() or self._compares_models()):
+        if self._reads_scores():  # they take no options
+            options = {name: value for name, value in self.stored().items() if name not in _OPTIONS_OF_SCORES}
+        if self.out is None and (self._compares_models() or self._ranks()):
             ranking = self._rank(others, options)
             self._write(ranking.reports, ranking)
             self._show(ranking.reports, left_out_of(ranking.to_dict()))
@@ -333,13 +349,20 @@ class Evaluate(MapInputs, KindTask):
 
         return len(self.clips) > 1 or (self.reference_set is None and self.styles is None and len(list_sources(self.clip)) > 1)
 
+    def _reads_scores(self) -> bool:
+        from vidgen.evaluation.stored import holds_scores
+
+        return self._compares_models() and any(map(holds_scores, (*self.clips, *self._others().values())))
+
     def _compares_models(self) -> bool:
-        """Whether there are several folders of videos, and nothing else."""
+        """Whether there are several folders of videos or of scores, and nothing else."""
         from vidgen.evaluation.inputs import is_set
+        from vidgen.evaluation.stored import holds_scores
 
         places = [*self.clips, *self._others().values()]
         is_against_set = len(self.clips) == 1 and (self.reference_set or self.styles)
-        return self.out is None and len(places) > 1 and not is_against_set and all(map(is_set, places))
+        may_compare = self.out is None and len(places) > 1 and not is_against_set
+        return may_compare and all(holds_scores(place) or is_set(place) for place in places)
 
     def _rank(self, others: Mapping[str, str], options: Mapping[str, Any]) -> VideoRanking | ModelComparison:
         from vidgen.evaluation.inputs import is_set

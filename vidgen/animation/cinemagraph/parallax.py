@@ -17,7 +17,7 @@ from vidgen.animation.images import Size, resize_mask
 from vidgen.media.imaging.areas import box_of
 from vidgen.media.imaging.masks import grown, union
 
-_CELLS = 128
+_CELLS = 80
 """The places that pixels show are found on this grid, and interpolated."""
 _NUM_STEPS = 8
 """Of the search for the place in the background that a pixel shows."""

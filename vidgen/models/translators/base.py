@@ -178,6 +178,10 @@ class Translator(nn.Module, ABC, Generic[CarryT]):
 
     # -- training -------------------------------------------------------------------------------------------------------
 
+    def initial_weights(self, given: Mapping[str, Tensor]) -> Mapping[str, Tensor]:
+        """Return the tensors that a new training starts from, given those of another model."""
+        return given
+
     def begin(self, stage: Stage) -> None:
         """Prepare for a stage before its optimizers are created (add scales, copy weights between scales)."""
 

@@ -265,7 +265,8 @@ def start_from(translator: Translator[Any], card: ModelCard, weights: Weights, w
         CheckpointError: less than half of the generator matches.
     """
     own = translator.state_dict()
-    fits = {name: value for name, value in weights.tensors.items() if name in own and own[name].shape == value.shape}
+    given = translator.initial_weights(weights.tensors)
+    fits = {name: value for name, value in given.items() if name in own and own[name].shape == value.shape}
     theirs = ModelCard.read(weights.metadata, str(where)).table
     if card.table is not None and theirs is not None and card.table.names != theirs.names:
         pairs = nearest_classes(card.table.names, theirs.names)

@@ -156,7 +156,7 @@ def _described(report: Report) -> dict[str, Any]:
     value = report.get(key)
     return {
         "steadiness": report.steadiness,
-        "score": None if value is None else points(value) if report.maps is None else f"{value:.4g}",
+        "score": None if value is None else points(value) if report.maps is None else f"{value:#.3g}",
         "unit": "of 100" if report.maps is None else key.upper(),
         "conclusion": conclusion,
         "drift_plot": drift_plot(report, _PLOT_INCHES) if any(finding.kind == DRIFT for finding in report.findings) else None,

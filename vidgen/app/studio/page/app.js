@@ -37,7 +37,8 @@ addEventListener("updated", () => {
   });
   const hidesIdentities = project.classes.some(({ name }) => /(\bfaces|plates)\b/i.test(name));
   const caution = hidesIdentities && "Distant and half-hidden faces and plates can be missed. Watch the result before you publish it.";
-  $("note").textContent = [project.note, ...missed, caution].filter(Boolean).join(" ");
+  const note = project.has_maps && mode === check ? null : project.note; // it is about their street
+  $("note").textContent = [note, ...missed, caution].filter(Boolean).join(" ");
   $("doubt").hidden = !$("note").textContent;
 });
 addEventListener("beforeunload", (event) => {

@@ -1,19 +1,31 @@
-"""Checks that sources which are read side by side, such as frames and their label maps, belong together."""
+"""Sources that are read side by side, such as frames and their label maps: their checks, and their common time, shape and color."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from fractions import Fraction
 from pathlib import Path
 from typing import TypeVar, cast
 
+import cv2
+import numpy as np
+
 from vidgen.errors import InputError
 from vidgen.media import images, paths
-from vidgen.media.frames import FrameSource, VideoSource
+from vidgen.media.clock import RetimedSource, constant_rates, need_pairing_by_time
+from vidgen.media.color import BT601, BT709
+from vidgen.media.frames import FrameSource, ImageSource, MappedSource, VideoSource
 from vidgen.media.numbering import check_same_numbers
 
 Clip = TypeVar("Clip")
 
 ONE_SIZE = "matching frames must have equal sizes"
+_SAME_SHAPE = 0.03
+"""BT.601 counts 704 of 720 columns, and other programs all of them."""
+_THUMBNAIL, _LATER_FRAME = (64, 64), 12
+_SAME_DECIBELS = 54
+"""From this PSNR on, a frame has too little color to tell two matrices apart."""
+_CLEARLY_LESS = 0.5
 
 
 def check_partners(sources: Sequence[FrameSource]) -> None:
@@ -34,12 +46,73 @@ def check_partners(sources: Sequence[FrameSource]) -> None:
 
 
 def with_one_matrix(clips: Mapping[str, Clip]) -> dict[str, Clip]:
-    """Read all videos that state no color matrix with that of the largest. Scaling a video does not change its matrix."""
+    """Read all videos that state no color matrix with the same one.
+
+    That is the matrix of the largest, since scaling a video does not change it. But FFmpeg takes frames from such a video with
+    BT.601 at any size, and makes one from frames so. If a partner of known color is clearly the other reading, that one is right.
+    """
     untagged = {name: clip for name, clip in clips.items() if isinstance(clip, VideoSource) and clip.color.is_matrix_guessed}
     if not untagged:
         return dict(clips)
-    matrix = max(untagged.values(), key=lambda clip: clip.size[0] * clip.size[1]).color.matrix
+    largest = max(untagged.values(), key=lambda clip: clip.size[0] * clip.size[1])
+    known = [clip for name, clip in clips.items() if name not in untagged and isinstance(clip, ImageSource | VideoSource)]
+    matrix = _fitting_matrix(largest, [clip for clip in known if clip.kind == "pictures"])
     return {name: cast("Clip", untagged[name].with_matrix(matrix)) if name in untagged else clip for name, clip in clips.items()}
+
+
+def _fitting_matrix(video: VideoSource, partners: Sequence[FrameSource]) -> int:
+    usual, other = video.color.matrix, BT601 if video.color.matrix == BT709 else BT709
+    for index in (0, _LATER_FRAME) if partners else ():  # a clip may begin with black
+        try:
+            as_usual, as_other, *known = (_thumbnail(clip, index) for clip in (video, video.with_matrix(other), *partners))
+        except InputError:  # reading will tell of it
+            break
+        if cv2.PSNR(as_usual, as_other) < _SAME_DECIBELS:
+            errors = [min(cv2.norm(reading, each, cv2.NORM_L2SQR) for each in known) for reading in (as_usual, as_other)]
+            return other if errors[1] < _CLEARLY_LESS * errors[0] else usual
+    return usual
+
+
+def _thumbnail(clip: FrameSource, index: int) -> np.ndarray:
+    frame = next(clip.between(0, 1)) if index == 0 else clip.read(index, index + 1)[0]
+    return cv2.resize(frame.pixels, _THUMBNAIL, interpolation=cv2.INTER_AREA)
+
+
+def in_step(clips: Sequence[FrameSource]) -> list[FrameSource]:
+    """Pair equally long videos by time if their rates differ or vary, at the lowest rate. Any others stay as they are."""
+    if not all(clip.has_clock for clip in clips) or not need_pairing_by_time(clips):
+        return list(clips)
+    fps = min(constant_rates(clips))
+    counts = [RetimedSource(clip, fps).count() for clip in clips]
+    return list(clips) if max(counts) - min(counts) > 1 else [RetimedSource(clip, fps, min(counts)) for clip in clips]
+
+
+class ResampledSource(MappedSource):
+    """Pictures on another grid of pixels, in the same displayed shape."""
+
+    def __init__(self, whole: FrameSource, size: tuple[int, int], pixel_aspect: Fraction = Fraction(1)) -> None:
+        super().__init__(whole, size)
+        self.pixel_aspect = pixel_aspect
+
+    def change(self, pixels: np.ndarray) -> np.ndarray:
+        return cv2.resize(pixels, self.size[::-1], interpolation=cv2.INTER_LANCZOS4)
+
+
+def on_grid_of(clip: FrameSource, partner: FrameSource, factor: int = 1) -> FrameSource:
+    """Resample pictures to `factor` times the size of a partner, if they differ from that only by the shape of their pixels."""
+    size = factor * partner.size[0], factor * partner.size[1]
+    (height, width), (other_height, other_width) = clip.displayed_size, partner.displayed_size
+    looks_alike = abs(width * other_height / (height * other_width) - 1) <= _SAME_SHAPE
+    is_one_side_equal = (clip.size[0] == size[0]) != (clip.size[1] == size[1])
+    is_resampled = clip.pixel_aspect != partner.pixel_aspect and looks_alike and is_one_side_equal
+    return ResampledSource(clip, size, partner.pixel_aspect) if is_resampled else clip
+
+
+def with_square_pixels(clips: Mapping[str, FrameSource]) -> dict[str, FrameSource]:
+    """Bring clips to their displayed shapes. Images that cannot state one have that of a video with the same size."""
+    stated = {clip.size: clip.displayed_size for clip in clips.values() if clip.pixel_aspect != 1}
+    sizes = {name: clip.displayed_size if clip.has_clock else stated.get(clip.size, clip.size) for name, clip in clips.items()}
+    return {name: clip if sizes[name] == clip.size else ResampledSource(clip, sizes[name]) for name, clip in clips.items()}
 
 
 def rotation_hint(files: Sequence[Path], size: Sequence[int], other: Sequence[int]) -> str | None:

@@ -158,9 +158,14 @@ class FrameSource(ABC):
         """Apply the same changes to other frames of the same size."""
         return base
 
+    def times(self) -> np.ndarray:
+        """When each frame is shown, [N] in units of the time base, without decoding any."""
+        return np.arange(self.count()) * float(1 / (self.frame_rate * self.time_base))
+
     def has_variable_rate(self) -> bool:
         """Whether some frames are displayed clearly longer than others."""
-        return False
+        durations = np.diff(self.times())
+        return bool(len(durations) and durations.max() > 1.5 * durations.min())
 
     def check(self) -> None:
         """Find damage now, and not in the middle of some long work.
@@ -210,8 +215,7 @@ class ImageSource(_FileSource):
         self.name, self.files, self.kind = name, list(files[first:last]), kind
         self._times, self._versions = times[first:last] - times[first], list(map(integrity.version_of, self.files))
         self.size = images.read_size(self.files[0])
-        if images.is_dpx_or_exr(self.files[0]):
-            self.pixel_aspect = film.read_header(self.files[0]).pixel_aspect
+        self.pixel_aspect = images.read_pixel_aspect(self.files[0])
         self.time_base, self.frame_rate, self.num_frames = 1 / frame_rate, frame_rate, len(self.files)
         self.single = len(files) == 1 and name == paths.display(files[0])
         self.paths, self.frame_names = tuple(self.files), _result_names(self.files)
@@ -245,7 +249,7 @@ class ImageSource(_FileSource):
         return len(self.files)
 
     def read(self, start: int, stop: int) -> list[Frame]:
-        _check_range(self.name, start, stop, len(self.files))
+        check_range(self.name, start, stop, len(self.files))
         return list(self.between(start, stop))
 
     def between(self, start: int, stop: int) -> Iterator[Frame]:
@@ -255,8 +259,8 @@ class ImageSource(_FileSource):
         beyond = math.floor(seconds * self.frame_rate) - int(self._times[-1])
         return len(self._times) - 1 + beyond if beyond > 0 else _index_at(self._times, self.time_base, seconds)
 
-    def has_variable_rate(self) -> bool:
-        return _vary(np.diff(self._times))
+    def times(self) -> np.ndarray:
+        return self._times
 
     def check_version(self) -> None:
         for file, version in zip(self.files, self._versions, strict=True):
@@ -358,7 +362,7 @@ class ArraySource(FrameSource):
         return len(self._frames)
 
     def read(self, start: int, stop: int) -> list[Frame]:
-        _check_range(self.name, start, stop, len(self._frames))
+        check_range(self.name, start, stop, len(self._frames))
         return self._frames[start:stop]
 
 
@@ -385,7 +389,7 @@ class NumpySource(FrameSource):
         return len(self._indices)
 
     def read(self, start: int, stop: int) -> list[Frame]:
-        _check_range(self.name, start, stop, self.count())
+        check_range(self.name, start, stop, self.count())
         return list(map(self._frame, self._indices[start:stop]))
 
     def _frame(self, index: int) -> Frame:
@@ -441,6 +445,9 @@ class MappedSource(FrameSource):
     def index_at(self, seconds: Fraction) -> int:
         return self._whole.index_at(seconds)
 
+    def times(self) -> np.ndarray:
+        return self._whole.times()
+
     def check(self) -> None:
         self._whole.check()
 
@@ -489,14 +496,14 @@ class AnimationSource(_FileSource):
         return self._last - self._first
 
     def read(self, start: int, stop: int) -> list[Frame]:
-        _check_range(self.name, start, stop, self.count())
+        check_range(self.name, start, stop, self.count())
         return list(self._between(self._first + start, self._first + stop))
 
     def index_at(self, seconds: Fraction) -> int:
         return _index_at(self._times[self._first : -1], self.time_base, seconds)
 
-    def has_variable_rate(self) -> bool:
-        return _vary(np.diff(self._times[self._first : self._last]))
+    def times(self) -> np.ndarray:
+        return self._times[self._first : self._last]
 
     def check_version(self) -> None:
         integrity.check_version(self.path, self._version)
@@ -558,8 +565,8 @@ class VideoSource(_FileSource):
         other._color = replace(self._color, matrix=matrix) if self._color.is_matrix_guessed else self._color
         return other
 
-    def has_variable_rate(self) -> bool:
-        return _vary(np.diff(self._all_times()[slice(*self._range or (None,))]))
+    def times(self) -> np.ndarray:
+        return self._all_times()[slice(*self._range or (None,))]
 
     def __iter__(self) -> Iterator[Frame]:
         self._check_before_reading()
@@ -587,7 +594,7 @@ class VideoSource(_FileSource):
             self._checked.add("frames")
 
     def read(self, start: int, stop: int) -> list[Frame]:
-        _check_range(self.name, start, stop, self.count())
+        check_range(self.name, start, stop, self.count())
         offset = self._range[0] if self._range else 0
         frames = list(self._between(offset + start, offset + stop))
         if len(frames) < stop - start:
@@ -726,10 +733,6 @@ def _index_at(times: np.ndarray, time_base: Fraction, seconds: Fraction) -> int:
     return int(np.searchsorted(times - times[0], float(seconds / time_base) + 1e-3, side="right")) - 1
 
 
-def _vary(durations: np.ndarray) -> bool:
-    return bool(len(durations) and durations.max() > 1.5 * durations.min())
-
-
 def cut_range(name: str, times: np.ndarray, time_base: Fraction, cut: paths.Cut) -> tuple[int, int]:
     """Range of the frames within `cut`: start and stop."""
 
@@ -749,6 +752,7 @@ def cut_range(name: str, times: np.ndarray, time_base: Fraction, cut: paths.Cut)
     return first, last
 
 
-def _check_range(name: str, start: int, stop: int, num_frames: int) -> None:
+def check_range(name: str, start: int, stop: int, num_frames: int) -> None:
+    """Refuse frames that a clip does not have."""
     if not 0 <= start < stop <= num_frames:
         raise InputError(f"{name}: has {num_frames} frames; {start}..{stop - 1} were requested")

@@ -17,18 +17,17 @@ import vidgen
 from vidgen.app.pages import players, templates
 from vidgen.errors import InputError
 from vidgen.media import paths
-from vidgen.media.clock import at_rate
+from vidgen.media.clock import SAME_RATE, at_rate, constant_rates, need_pairing_by_time
 from vidgen.media.encoding import Quality
 from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, ImageSource, MappedSource, open_sink, open_source
 from vidgen.media.imaging.panels import add_caption, grid
 from vidgen.media.labels import LabelTable
 from vidgen.media.numbering import check_shift
-from vidgen.media.partners import with_one_matrix
+from vidgen.media.partners import with_one_matrix, with_square_pixels
 from vidgen.media.places import table_path
 from vidgen.system import durable, progress
 
 View = Literal["side", "wipe", "difference"]
-SAME_RATE = 0.01
 WIPE_SECONDS = 4.0
 DIFFERENCE_GAIN = 4
 
@@ -48,7 +47,7 @@ class Aligned:
 
     @property
     def size(self) -> tuple[int, int]:
-        return self.source.displayed_size
+        return self.source.size
 
     @property
     def time_base(self) -> Fraction:
@@ -115,10 +114,9 @@ def align(sources: Mapping[str, FrameSource], *, allow_trim: bool) -> dict[str, 
     first, *others = sources.values()
     for other in others:
         check_shift(first.paths, other.paths)
-    rate = max(source.frame_rate for source in sources.values())
+    sources = with_square_pixels(sources)
+    rate, resampled = max(constant_rates(sources.values())), need_pairing_by_time(sources.values())
     counts = {name: source.count() for name, source in sources.items()}
-    same_count = len(set(counts.values())) == 1
-    resampled = not same_count and any(abs(source.frame_rate / rate - 1) > SAME_RATE for source in sources.values())
     ticks = {name: max(1, round(count * rate / sources[name].frame_rate)) if resampled else count for name, count in counts.items()}
     shortest = min(ticks.values())
     if max(ticks.values()) - shortest > resampled and not allow_trim:
@@ -126,13 +124,7 @@ def align(sources: Mapping[str, FrameSource], *, allow_trim: bool) -> dict[str, 
             f"{name} has {counts[name]} frames ({counts[name] / float(source.frame_rate):.2f} s)"
             for name, source in sources.items()
         )
-        uneven = next((name for name, source in sources.items() if source.has_variable_rate()), None)
-        hint = (
-            f"{uneven} has a variable frame rate; convert it to a constant one"
-            if uneven
-            else "to compare the common part, use `allow_trim`"
-        )
-        raise InputError(f"the videos differ in length: {listed}", hint=hint)
+        raise InputError(f"the videos differ in length: {listed}", hint="to compare the common part, use `allow_trim`")
     return {
         name: Aligned(source, rate if resampled else source.frame_rate, shortest, resampled) for name, source in sources.items()
     }

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from fractions import Fraction
 from itertools import islice
 from typing import Any
 
@@ -46,13 +47,14 @@ def draw(report: Report, video: FrameSource) -> dict[str, Any]:
     for index, frame in enumerate(progress.follow(islice(video, num_frames), "drawing findings", num_frames)):
         if index % math.ceil(num_frames / SLICE_WIDTH) == 0:
             columns.append(frame.pixels[:, int(across * video.size[1])].copy())
+        pixels = frame.pixels if video.pixel_aspect == 1 else cv2.resize(frame.pixels, video.displayed_size[::-1])
         if any(index == worst for worst, _ in shown):
-            frames[index] = fit(frame.pixels, even_size(video.size, HEIGHT))
+            frames[index] = fit(pixels, even_size(video.displayed_size, HEIGHT))
         for finding, strip in strips:
             for crop in finding.crops or ():
                 if int(crop.frame * step) == index:
                     is_new = crop.time > finding.start if finding.kind == DRIFT else crop.frame >= finding.worst_frame
-                    uri = image_uri(whole_view(frame.pixels) if finding.kind == DRIFT else cut_out(frame.pixels, crop))
+                    uri = image_uri(whole_view(pixels) if finding.kind == DRIFT else cut_out(pixels, crop, video.pixel_aspect))
                     strip.append({"frame": index, "time": crop.time, "is_new": is_new, "uri": uri})
     return {
         "strips": [{"sentence": sentence(finding), "crops": strip} for finding, strip in strips if finding.kind != DRIFT],
@@ -106,9 +108,9 @@ def drift_plot(report: Report, size_inches: tuple[float, float]) -> str | None:
     return data_uri(drift_of_video(report.drift_curves, size_inches), "image/png")
 
 
-def cut_out(pixels: np.ndarray, crop: Crop) -> np.ndarray:
-    """An object with some room around it, at `CROP_SIZE`; black beyond the frame."""
-    corners = np.reshape([min(side, max(pixels.shape)) for side in crop.box], (2, 2))
+def cut_out(pixels: np.ndarray, crop: Crop, stretch: Fraction = Fraction(1)) -> np.ndarray:
+    """An object with some room around it, at `CROP_SIZE`; black beyond the frame. That has been widened by `stretch`."""
+    corners = np.reshape([min(side, max(pixels.shape)) for side in crop.box], (2, 2)) * (float(stretch), 1)
     scale = min(CROP_SIZE / (CROP_ROOM * np.ptp(corners, axis=0).clip(1)))
     left, top = np.divide(CROP_SIZE, 2) - scale * corners.mean(axis=0)
     smooth = pixels if scale >= 1 else cv2.blur(pixels, (round(1 / scale),) * 2)

@@ -31,6 +31,7 @@ from vidgen.evaluation.sentences import answer, remedy
 from vidgen.media import images, paths
 from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, ImageSource, open_source
 from vidgen.media.maps import open_maps
+from vidgen.media.partners import with_square_pixels
 from vidgen.system import durable
 
 if TYPE_CHECKING:
@@ -347,7 +348,9 @@ class _Measured:
     def _players(self, sources: dict[str, FrameSource], budget: float, max_height: int, num_frames: int) -> dict[str, Any]:
         lead = next((name for name, source in sources.items() if not isinstance(source, ImageSource)), next(iter(sources)))
         try:
-            clips = players.embed(sources, lead=lead, max_bytes=budget, max_height=max_height, max_frames=num_frames)
+            clips = players.embed(
+                with_square_pixels(sources), lead=lead, max_bytes=budget, max_height=max_height, max_frames=num_frames
+            )
         except InputError as error:
             self.notes.append(f"the videos are not shown: {error}")
             return {}

@@ -24,6 +24,7 @@ from vidgen.evaluation.study import Kind, Method, Stimulus, Study, with_id
 from vidgen.media import images, paths
 from vidgen.media.encoding import Quality
 from vidgen.media.frames import Frame, FrameSource, ImageSource, files_read, list_sources, open_source
+from vidgen.media.partners import ResampledSource
 from vidgen.system import durable, progress
 
 EXPOSURE_SECONDS = 1.0
@@ -212,7 +213,8 @@ def _materials(where: str, rate: Fraction | None) -> dict[str, _Material]:
 
 
 def _opened(path: Path, rate: Fraction | None) -> FrameSource:
-    return open_source(path) if rate is None else open_source(path, frame_rate=rate)
+    source = open_source(path) if rate is None else open_source(path, frame_rate=rate)
+    return source if source.single or source.pixel_aspect == 1 else ResampledSource(source, source.displayed_size)
 
 
 def _is_of_clips(sets: Mapping[str, Mapping[str, _Material]]) -> bool:

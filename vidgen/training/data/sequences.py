@@ -28,7 +28,16 @@ from vidgen.media.imaging.registration import Displacement
 from vidgen.media.label_images import Palettes
 from vidgen.media.label_reports import LabelReport
 from vidgen.media.labels import IDS_ALL_THE_SAME, LabelTable
-from vidgen.media.partners import ONE_SIZE, check_numbers, check_partners, describe_size, rotation_hint
+from vidgen.media.partners import (
+    ONE_SIZE,
+    check_numbers,
+    check_partners,
+    describe_size,
+    in_step,
+    on_grid_of,
+    rotation_hint,
+    with_one_matrix,
+)
 from vidgen.media.places import LABELS_MARK, is_generated
 from vidgen.media.stills import HalfSource, Side, class_name, find_stills, is_excluded, match_names, read_excluded, several_drawings
 from vidgen.models.conditions.settings import FileInput
@@ -332,7 +341,9 @@ def _sequence(settings: DataSettings, roles: Listed[FileInput], files: Mapping[s
             whole = HalfSource(whole, target_side if role.name == "target" else other_side)
         return whole
 
-    sources = [source(role) for role in roles]
+    sources = in_step(list(with_one_matrix({role.name: source(role) for role in roles}).values()))
+    if len(sources) > 1:
+        sources[0] = on_grid_of(sources[0], sources[1], 1 if settings.reduces_inputs else settings.upscale)
     if settings.condition.is_one_image:
         check_numbers(sources)
         sources = _sized_pair(settings, *sources)
@@ -394,7 +405,8 @@ def _other_rate(source: FrameSource, other: FrameSource) -> str | None:
     """Return a hint if two videos have different frame rates."""
     if not (source.has_clock and other.has_clock) or source.frame_rate == other.frame_rate:
         return None
-    return f"they have {float(source.frame_rate):.4g} and {float(other.frame_rate):.4g} frames per second; export both at one rate"
+    first, second = (f"{float(clip.count() / clip.frame_rate):.2f}" for clip in (source, other))
+    return f"videos of different frame rates are paired by time, but these last {first} and {second} seconds"
 
 
 def find_table(settings: DataSettings, sequences: list[Sequence]) -> LabelTable | None:

@@ -192,3 +192,49 @@ def test_exif_is_kept_without_the_position_and_the_maker_note(tmp_path, is_hidde
     assert "© Ada".encode() in (tmp_path / "b.png").read_bytes()
     with av.open(str(copied(source, tmp_path / "b.mp4"))) as file:
         assert file.metadata["copyright"] == "© Ada"
+
+
+def tiff(path, pixels, channels="RGB", **attributes):
+    spec = oiio.ImageSpec(96, 64, len(channels), "uint16")
+    spec.channelnames, spec.alpha_channel = tuple(channels), channels.find("A")
+    for name, value in attributes.items():
+        spec[f"oiio:{name}"] = value
+    image = oiio.ImageBuf(spec)
+    assert image.set_pixels(oiio.ROI(), pixels.astype(np.float32)) and image.write(str(path))  # noqa: PT018
+    return path
+
+
+@pytest.mark.parametrize("bits", [10, 12])
+def test_a_tiff_of_a_scanner_keeps_its_bits(tmp_path, bits):
+    image = images.read_native(tiff(tmp_path / "a.tif", LEVELS / 255, BitsPerSample=bits))
+    assert (image.color.bits, np.abs(image.pixels - LEVELS).max() < 0.3) == (bits, True)
+
+
+def test_a_premultiplied_tiff_has_its_own_colors(tmp_path):
+    path = tiff(tmp_path / "a.tif", np.dstack([LEVELS / 510, np.full((64, 96), 0.5)]), "RGBA")
+    assert np.abs(images.read_native(path).pixels[..., :3] - LEVELS).max() < 0.1
+
+
+def test_a_saved_selection_of_a_tiff_is_no_alpha_and_is_not_dropped_in_silence(tmp_path):
+    source = open_source(tiff(tmp_path / "a.tif", np.dstack([LEVELS / 255, np.zeros((64, 96))]), "RGBS"))
+    assert np.abs(next(iter(source.native())).pixels - LEVELS).max() < 0.1
+    with pytest.raises(InputError, match="would lose its channels"):
+        copied(source, tmp_path / "b")
+
+
+def test_the_pixel_aspect_that_ffmpeg_states_in_a_png_is_kept(tmp_path):
+    with av.open(str(tmp_path / "a.png"), "w") as file:
+        stream = file.add_stream("png", width=96, height=64, pix_fmt="rgb24")
+        stream.codec_context.sample_aspect_ratio = Fraction(16, 15)
+        file.mux([*stream.encode(av.VideoFrame.from_ndarray(LEVELS.astype(np.uint8), "rgb24")), *stream.encode()])
+    for out in ("b.png", "b.tif", "b.mp4"):
+        result = open_source(copied(open_source(tmp_path / "a.png"), tmp_path / out))
+        assert (result.size, result.pixel_aspect) == ((64, 96), Fraction(16, 15))
+
+
+def test_a_png_from_a_video_in_wide_colors_has_its_primaries(tmp_path):
+    chunks = PngImagePlugin.PngInfo()
+    chunks.add(b"gAMA", (50994).to_bytes(4, "big"))
+    chunks.add(b"cHRM", np.array([31270, 32900, 70800, 29200, 17000, 79700, 13100, 4600], ">u4").tobytes())
+    Image.fromarray(LEVELS.astype(np.uint8)).save(tmp_path / "a.png", pnginfo=chunks)
+    assert images.read_native(tmp_path / "a.png").color.primaries == 9

@@ -3,6 +3,7 @@
     python tools/benchmarks/bench_formats.py
 
 Each copies a clip into a new one with the same settings. PyAV alone converts to RGB and back, as any program that changes pixels.
+The check is the further pass by which commands find a damaged video before their own work.
 """
 
 from __future__ import annotations
@@ -23,22 +24,24 @@ from vidgen.media.encoding import encoding_of
 from vidgen.media.frames import open_sink, open_source, write_native
 from vidgen.system import cpus
 
-NUM_FRAMES, SIZE = 8, (1080, 2048)
+SIZE = (1080, 2048)
 FORMATS = {
-    "OpenEXR": ("%d.exr", Color(bits=16, is_float=True)),
-    "DPX": ("%d.dpx", Color(bits=10)),
-    "H.264": ("clip.mp4", Color()),
-    "ProRes": ("clip.mov", Color(matrix=BT709, bits=10, chroma="422")),
+    "OpenEXR": ("%d.exr", Color(bits=16, is_float=True), 8),
+    "DPX": ("%d.dpx", Color(bits=10), 8),
+    "H.264": ("clip.mp4", Color(), 48),
+    "ProRes": ("clip.mov", Color(matrix=BT709, bits=10, chroma="422"), 24),
 }
+"""The file, its color and its frames. Opening a video costs as much as two frames, so videos have the length of a short shot."""
 
 
-def write_clip(path: Path, color: Color) -> None:
+def write_clip(path: Path, color: Color, num_frames: int) -> None:
     """A pan over a smooth pattern with grain."""
     random = np.random.default_rng(0)
-    wide = cv2.resize(random.uniform(30, 220, (34, 66, 3)).astype(np.float32), None, fx=32, fy=32, interpolation=cv2.INTER_CUBIC)
+    wide = cv2.resize(random.uniform(30, 220, (34, 68, 3)).astype(np.float32), None, fx=32, fy=32, interpolation=cv2.INTER_CUBIC)
     with open_sink(path, time_base=Fraction(1, 25), frame_rate=Fraction(25), color=color) as sink:
-        for index in range(NUM_FRAMES):
-            sink.write(color.stored(wide[: SIZE[0], index : index + SIZE[1]] + random.normal(0, 1, (*SIZE, 3))), index)
+        for index in range(num_frames):
+            grain = random.standard_normal((*SIZE, 3), np.float32)
+            sink.write(color.stored(wide[: SIZE[0], index : index + SIZE[1]] + grain), index)
 
 
 def _with_vidgen(clip: Path, out: Path) -> None:
@@ -47,7 +50,7 @@ def _with_vidgen(clip: Path, out: Path) -> None:
 
 
 def _with_openimageio(clip: Path, out: Path) -> None:
-    for index in range(NUM_FRAMES):
+    for index in range(len(list(clip.parent.iterdir()))):
         file, copy = oiio.ImageInput.open(str(clip) % index), oiio.ImageOutput.create(str(out) % index)
         copy.open(str(out) % index, file.spec())
         copy.write_image(file.read_image("float"))
@@ -66,23 +69,27 @@ def _with_pyav(clip: Path, out: Path) -> None:
         copy.mux(stream.encode())
 
 
-def _milliseconds(copy: Callable[[Path, Path], None], clip: Path, folder: Path) -> float:
-    folder.mkdir()
+def _seconds(work: Callable[..., None], *arguments: Path) -> float:
     started = time.process_time()
-    copy(clip, folder / clip.name)
-    return 1000 * (time.process_time() - started) / NUM_FRAMES
+    work(*arguments)
+    return time.process_time() - started
 
 
 def main() -> None:
     """Print the table."""
     cpus.limit(1)
-    print("format     vidgen  library  ratio  (CPU ms for a frame)")
-    for name, (file, color) in FORMATS.items():
+    print("format     vidgen  library  ratio  check  (CPU ms for a frame)")
+    for name, (file, color, num_frames) in FORMATS.items():
         with tempfile.TemporaryDirectory() as scratch:
-            write_clip(clip := Path(scratch, "in", file), color)
-            own = _milliseconds(_with_vidgen, clip, Path(scratch, "own"))
-            alone = _milliseconds(_with_openimageio if "%" in file else _with_pyav, clip, Path(scratch, "alone"))
-        print(f"{name:10} {own:6.0f} {alone:8.0f} {own / alone:6.2f}")
+            write_clip(clip := Path(scratch, "in", file), color, num_frames)
+            Path(scratch, "alone").mkdir()
+            times = (
+                _seconds(_with_vidgen, clip, Path(scratch, "own", file)),
+                _seconds(_with_openimageio if "%" in file else _with_pyav, clip, Path(scratch, "alone", file)),
+                _seconds(open_source(clip).check),
+            )
+        own, alone, check = (1000 * seconds / num_frames for seconds in times)
+        print(f"{name:10} {own:6.0f} {alone:8.0f} {own / alone:6.2f} {check:6.0f}")
 
 
 if __name__ == "__main__":

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import io
 import struct
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from typing import Any
@@ -199,6 +200,12 @@ class NativeImage:
             old, new = (self.color.from_srgb(each[changed][None])[0] for each in (before, after))
             result[changed] = new + (1 - change[changed, None] / np.float32(_REPLACED_LEVELS)).clip(0) * (result[changed] - old)
         return self.color.stored(np.dstack([result, image[..., 3:]]))
+
+
+def primaries_of(chromaticities: Sequence[float]) -> int:
+    """The code for x and y of white, red, green and blue. Any but those of Display P3 and BT.2020 count as sRGB's."""
+    known = {code: np.ravel(_WIDE_PRIMARIES[code]) for code in (9, 12) if len(chromaticities) == 8}
+    return next((code for code, points in known.items() if np.allclose(chromaticities[2:], points, atol=0.002)), BT709)
 
 
 def ycbcr_matrix(code: int) -> np.ndarray:

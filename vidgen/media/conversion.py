@@ -296,14 +296,16 @@ def _to_native(frame: Any, color: Color, reformatter: VideoReformatter, name: st
         pixels = cv2.transform(cv2.merge(_planes(full, "<u2")).astype(np.float32), _levels_to_rgb(color, has_alpha)[:-1])
     else:
         color = replace(color, bits=8)
-        pixels = reformatter.reformat(
+        is_planar = color.matrix != RGB and not has_alpha  # the scaler takes three times as long to interleave the same values
+        converted = reformatter.reformat(
             frame,
-            format="rgba" if has_alpha else "rgb24",
+            format="gbrp" if is_planar else "rgba" if has_alpha else "rgb24",
             src_colorspace=None if color.matrix == RGB else _MATRICES[color.matrix],
             dst_color_range=ColorRange.JPEG,
             interpolation=_SCALING,
             threads=1,
-        ).to_ndarray()
+        )
+        pixels = cv2.merge([_planes(converted, "u1")[index] for index in (2, 0, 1)]) if is_planar else converted.to_ndarray()
     return NativeImage(without_opaque_alpha(pixels), color)
 
 

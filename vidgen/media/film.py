@@ -7,6 +7,7 @@ gets them from the original file, when it is written.
 from __future__ import annotations
 
 import os
+import re
 import tempfile
 import time
 from collections.abc import Iterator, Sequence
@@ -31,6 +32,8 @@ SUFFIXES = (EXR, DPX, *TIFF, ".ppm")
 _READERS = ("openexr", "dpx", "tiff", "pnm", "png")
 _COLOR_LAYERS = ("combined", "beauty", "rgba", "rgb", "color", "image", "finalimage")
 """What renderers call the finished picture."""
+_LONG_NAMES = re.compile(r"\b(RED|GREEN|BLUE|ALPHA)$")
+"""Nuke's for the channels of a layer."""
 _DEPTH_LAYERS = ("depth", "distance")
 _HALF_BITS = 11
 """The precision of a half float."""
@@ -43,6 +46,10 @@ _HARMLESS = {
     *("dpx:Transfer", "dpx:Colorimetric", "dpx:FrameRate", "dpx:FramePosition"),
 }
 """All that an anonymized result keeps. Any other attribute can hold a position in any encoding."""
+_DENSITY = 72.0
+_DROP_FRAME = 0x40
+TIMECODE = re.compile(r"[0-2]\d:[0-5]\d:[0-5]\d[:;][0-2]\d")
+"""Those that the headers can hold, which count up to 30 frames a second."""
 _MAX_EXACT_ID = 1 << 23
 """Above this, an id does not survive OpenImageIO's conversion to floats, which it needs for a part of mixed types."""
 
@@ -99,7 +106,8 @@ class Header:
         if stated is None or stated.value[0] == 0xFFFFFFFF:
             return None
         hours, minutes, seconds, frames = stated.value[0].to_bytes(4, "big")
-        return f"{hours & 0x3F:02x}:{minutes & 0x7F:02x}:{seconds & 0x7F:02x}{';' if frames & 0x40 else ':'}{frames & 0x3F:02x}"
+        mark = ";" if frames & _DROP_FRAME else ":"
+        return f"{hours & 0x3F:02x}:{minutes & 0x7F:02x}:{seconds & 0x7F:02x}{mark}{frames & 0x3F:02x}"
 
 
 @dataclass(frozen=True)
@@ -213,7 +221,7 @@ def read_header(path: Path) -> Header:
 def _header(path: Path, file: Any) -> Header:
     specs = _specs(path, file)
     is_exr = file.format_name() == "openexr"
-    part, channels = _color_layer(path, specs) if is_exr else (0, list(range(min(4, specs[0].nchannels))))
+    part, channels = _color_layer(path, specs) if is_exr else (0, _first_channels(specs[0]))
     spec, has_alpha = specs[part], len(channels) in (2, 4)
     kind = str(spec.channelformat(channels[0]))
     if is_exr or kind in ("half", "float", "double"):
@@ -227,12 +235,22 @@ def _header(path: Path, file: Any) -> Header:
         for place, name in enumerate(other.channelnames)
         if index != part or place not in channels
     ]
-    stated = spec.get_float_attribute("PixelAspectRatio", 1) if file.format_name() in ("openexr", "dpx") else 1
-    aspect = Fraction(stated).limit_denominator(1000) if 0.1 < stated < 10 else Fraction(1)
+    aspect = plausible_aspect(spec.get_float_attribute("PixelAspectRatio", 1))
     size = _shown(spec).size
     if _orientation(spec).transposed:
         size, aspect = size[::-1], 1 / aspect
     return Header(size, _shown(spec), _stored(spec), color, aspect, part, channels, further, specs)
+
+
+def plausible_aspect(stated: float) -> Fraction:
+    """A pixel aspect as a ratio, or 1 for a field that was never filled in."""
+    return Fraction(stated).limit_denominator(2000) if 0.1 < stated < 10 else Fraction(1)
+
+
+def _first_channels(spec: Any) -> list[int]:
+    """Gray or RGB, and alpha. A further channel of a TIFF, such as a saved selection, is no alpha."""
+    colors = [0, 1, 2] if spec.nchannels >= 3 else [0]
+    return colors + [spec.alpha_channel] * (spec.alpha_channel >= len(colors))
 
 
 def _orientation(spec: Any) -> Orientation:
@@ -243,7 +261,7 @@ def _color_layer(path: Path, specs: Sequence[Any]) -> tuple[int, list[int]]:
     """Find the part and the channels of the picture in OpenEXR."""
     layers: dict[tuple[int, str], list[int]] = {}
     for part, spec in enumerate(specs):
-        places = {name.upper(): place for place, name in enumerate(spec.channelnames)}
+        places = {_LONG_NAMES.sub(lambda word: word[0][0], name.upper()): place for place, name in enumerate(spec.channelnames)}
         for layer in dict.fromkeys(name.rpartition(".")[0] for name in spec.channelnames):
             prefix = f"{layer.upper()}." if layer else ""
             colors = next((names for names in ("RGB", "Y")[: 1 + (not layer)] if all(prefix + c in places for c in names)), "")
@@ -265,15 +283,6 @@ def _color_layer(path: Path, specs: Sequence[Any]) -> tuple[int, list[int]]:
 def whole_window(files: Sequence[Path]) -> Window:
     """The smallest window that covers all that some files show or store."""
     return reduce(Window.joined, (window for header in map(read_header, files) for window in (header.shown, header.stored)))
-
-
-def holds_light(path: Path) -> bool:
-    """Whether a file has floats in color, which are linear light."""
-    try:
-        header = read_header(path)
-    except InputError:
-        return False
-    return header.color.is_float and len(header.channels) >= 3
 
 
 def read(path: Path, window: Window | None = None) -> NativeImage:
@@ -302,6 +311,9 @@ def read(path: Path, window: Window | None = None) -> NativeImage:
         pixels = np.multiply(values >> (16 - color.bits), np.float32(255 / top), dtype=np.float32)
     else:
         pixels = values
+    if is_premultiplied and not color.is_float and pixels.shape[2] == 4:
+        alpha = pixels[..., 3:]
+        pixels = color.stored(np.dstack([(pixels[..., :3] * (255 / np.where(alpha > 0, alpha, 255))).clip(0, 255), alpha]))
     return NativeImage(np.ascontiguousarray(without_opaque_alpha(pixels)), color)
 
 
@@ -403,12 +415,14 @@ def write(
     original: Path | None = None,
     inheritance: Inheritance | None = None,
     credits_: dict[str, str] | None = None,
+    timecode: str | None = None,
 ) -> None:
     """Write native pixels to a new file of the type that `suffix` names. OpenEXR gets linear light, premultiplied by alpha.
 
     Args:
         original: the file of the same type that they were made from.
         credits_: the attributes Artist and Copyright, if it has another type.
+        timecode: as in `Header`.
 
     Raises:
         OutputError: the file cannot be written.
@@ -427,13 +441,19 @@ def write(
         spec.attribute("ICCProfile", f"uint8[{len(color.profile)}]", np.frombuffer(color.profile, np.uint8))
     for name, text in (credits_ or {}).items():
         spec[name] = text
-    parts = [(spec, values)]
+    if timecode and suffix in (EXR, DPX):
+        digits = int(timecode.replace(":", "").replace(";", ""), 16)
+        spec.attribute("smpte:TimeCode", oiio.TypeTimeCode, (digits | _DROP_FRAME * (";" in timecode), 0))
+    parts, density = [(spec, values)], 0.0
     if original is not None:
         with _opened(original) as file:
             header = _header(original, file)
             _inherit_attributes(spec, header.specs[header.part], inheritance)
             if suffix == EXR:
                 parts = _exr_parts(spec, values, original, file, header, inheritance)
+            density = header.specs[0].get_float_attribute("XResolution")
+    if suffix in TIFF and (density or pixel_aspect != 1):
+        spec["XResolution"], spec["YResolution"] = density or _DENSITY, (density or _DENSITY) * pixel_aspect
     _write_parts(path, suffix, parts)
 
 
@@ -477,7 +497,9 @@ def _exr_parts(
         return [(spec, values)]
 
     prefix = own.channelnames[header.channels[0]].rpartition(".")[0]
-    picture = {f"{prefix}.{name}".lstrip("."): values[..., place] for place, name in enumerate("RGBA"[: values.shape[2]])}
+    stated = [own.channelnames[place] for place in header.channels if len(header.channels) >= 3]
+    names = [*stated, *(f"{prefix}.{name}".lstrip(".") for name in "RGBA"[len(stated) :])]
+    picture = {name: values[..., place] for place, name in enumerate(names[: values.shape[2]])}
     parts = []
     for index, other in enumerate(header.specs):
         is_main = index == header.part

@@ -188,7 +188,8 @@ def _clips_at(location: str, nested: bool) -> list[Path]:
 
 
 def _listed(path: Path) -> list[str]:
-    return [line for _, line in paths.listed(paths.read_names(path, _MAX_LIST_BYTES))]
+    read = paths.read_text if path.suffix.lower() == ".csv" else paths.read_names  # a spreadsheet has an encoding of its own
+    return [line for _, line in paths.listed(read(path, _MAX_LIST_BYTES))]
 
 
 def _is_image_pattern(location: str) -> bool:

@@ -7,11 +7,13 @@ import itertools
 import logging
 import math
 import re
+import struct
 import warnings
 import zlib
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
+from fractions import Fraction
 from functools import lru_cache
 from pathlib import Path
 from typing import Any
@@ -34,6 +36,7 @@ from vidgen.media.color import (
     NativeImage,
     is_srgb_profile,
     make_profile,
+    primaries_of,
     profile_transform,
     to_uint8,
     without_opaque_alpha,
@@ -100,8 +103,13 @@ def is_frame_file(path: Path) -> bool:
 
 
 def _is_of_film(path: Path) -> bool:
-    """Whether only OpenImageIO reads a file."""
-    return is_dpx_or_exr(path) or (path.suffix.lower() in film.TIFF and film.holds_light(path))
+    """Whether only OpenImageIO reads a file. Pillow lacks TIFF with floats in color, with 10 or 12 bits, or with more channels."""
+    if path.suffix.lower() in film.TIFF and path.is_file():
+        try:
+            Image.open(path, formats=_FORMATS).close()
+        except Exception as error:  # reading will report any other
+            return isinstance(error, UnidentifiedImageError)
+    return is_dpx_or_exr(path)
 
 
 def is_still(path: Path) -> bool:
@@ -192,6 +200,20 @@ def read_size(path: Path) -> tuple[int, int]:
         return (width, height) if is_turned else (height, width)
 
 
+def read_pixel_aspect(path: Path) -> Fraction:
+    """The width of a pixel by its height, upright. FFmpeg states it in PNG and JPEG as a density without a unit."""
+    if _is_of_film(path):
+        return film.read_header(path).pixel_aspect
+    aspect = Fraction(1)
+    with _opened(path, several=True) as image, suppress(TypeError, ValueError):  # a tag may hold anything
+        if image.format == "TIFF":
+            height, width = (image.getexif().get(tag, 1) for tag in (ExifTags.Base.XResolution, ExifTags.Base.YResolution))
+        else:
+            width, height = image.info.get("jfif_density" if image.info.get("jfif_unit") == 0 else "aspect", (1, 1))
+        aspect = film.plausible_aspect(float(width) / (float(height) or math.inf))
+    return 1 / aspect if aspect != 1 and is_turned(path) else aspect
+
+
 def read_stored_size(path: Path) -> tuple[int, int]:
     """(height, width) of an image before any EXIF rotation. To find that rotation, `read_size` has to decode a PNG.
 
@@ -217,6 +239,17 @@ def has_alpha(path: Path) -> bool:
         return film.read_header(path).color.has_alpha
     with _opened(path, several=True) as image:
         return image.has_transparency_data
+
+
+def further_channels(path: Path) -> list[str]:
+    """The names of the channels of a TIFF besides its colors and alpha."""
+    if path.suffix.lower() not in film.TIFF:
+        return []
+    if not _is_of_film(path):
+        with _opened(path, several=True) as image:
+            if image.getexif().get(ExifTags.Base.SamplesPerPixel, 1) <= len(image.getbands()):
+                return []
+    return film.read_header(path).further
 
 
 def _read_exif(path: Path) -> Image.Exif:
@@ -433,7 +466,7 @@ def _png_color_codes(path: Path) -> bytes:
 
 
 def _color_of_gamma(image: Image.Image) -> Color | None:
-    """The color that the chunk gAMA states, unless it is about sRGB's or that of a video, or another chunk outranks it.
+    """The color that the chunks gAMA and cHRM state, unless it is about sRGB or another chunk outranks them.
 
     Gray images are left alone: masks and depth maps are often marked as linear, but their levels are meant as they are.
     """
@@ -441,13 +474,13 @@ def _color_of_gamma(image: Image.Image) -> Color | None:
     if not stated or image.mode in ("1", "L", "LA") or "srgb" in image.info or image.info.get("icc_profile"):
         return None
     gamma = 1 / stated
-    if math.isclose(gamma, _SRGB_GAMMA, rel_tol=_SAME_GAMMA) or not _LEAST_GAMMA <= gamma <= _MOST_GAMMA:
-        return None
-    if round(gamma, 3) in _VIDEO_GAMMAS:
-        return None
+    primaries = primaries_of(image.info.get("chromaticity", ()))
+    is_usual = math.isclose(gamma, _SRGB_GAMMA, rel_tol=_SAME_GAMMA) or round(gamma, 3) in _VIDEO_GAMMAS
+    if is_usual or not _LEAST_GAMMA <= gamma <= _MOST_GAMMA:
+        return Color(primaries)
     if math.isclose(gamma, 1, rel_tol=_SAME_GAMMA):
-        return Color(transfer=LINEAR)
-    return Color(profile=make_profile(gamma=gamma, name=f"gamma {gamma:.2f}"))
+        return Color(primaries, LINEAR)
+    return Color(profile=make_profile(primaries, gamma, name=f"gamma {gamma:.2f}"))
 
 
 def read_values(path: Path) -> np.ndarray:
@@ -567,7 +600,9 @@ def _ramp(top: int) -> np.ndarray:
     return np.repeat(levels[:, None], 3, axis=1)
 
 
-def encode_png(pixels: np.ndarray, *, fast: bool = False, color: Color = SRGB, exif: Image.Exif | None = None) -> bytes:
+def encode_png(
+    pixels: np.ndarray, *, fast: bool = False, color: Color = SRGB, exif: Image.Exif | None = None, aspect: Fraction = Fraction(1)
+) -> bytes:
     """PNG file content for uint8 [H,W,3], [H,W,4] (RGBA) or [H,W], uint16 [H,W], or native pixels of a color; exact."""
     level = 1 if fast else 6
     if color.bits > 8:  # Pillow writes 16 bits only in gray
@@ -578,6 +613,8 @@ def encode_png(pixels: np.ndarray, *, fast: bool = False, color: Color = SRGB, e
         Image.fromarray(np.ascontiguousarray(pixels)).save(buffer, "PNG", compress_level=level)
         content = buffer.getvalue()
     chunks = b"" if color.is_srgb else b"".join(map(_framed, _color_chunks(color)))
+    if aspect != 1:  # see `read_pixel_aspect`
+        chunks += _framed(b"pHYs" + struct.pack(">IIx", aspect.numerator, aspect.denominator))
     if exif:
         chunks += _framed(b"eXIf" + exif.tobytes().removeprefix(b"Exif\0\0"))
     return content[:_PNG_HEADER_BYTES] + chunks + content[_PNG_HEADER_BYTES:]

@@ -26,6 +26,7 @@ from vidgen.types import Size
 FOLDER = "/"
 """In place of a suffix."""
 _VIDEOS = (".mp4", ".mov", ".mkv")
+_MOST_COUNTED_FRAMES = 30
 
 
 @dataclass(frozen=True)
@@ -72,7 +73,7 @@ class Plan:
 
     Attributes:
         suffix: of its files.
-        tags: of a video that is made from stills.
+        tags: of a video that is made from stills, or the timecode of the first of some stills.
         losses: what it lacks, in words.
     """
 
@@ -89,8 +90,11 @@ class Plan:
         return [what for what, cause in self.losses.items() if cause in causes]
 
 
-def plan_result(source: FrameSource, out: str | Path, request: Request) -> Plan:
+def plan_result(source: FrameSource, out: str | Path, request: Request, *, is_before_work: bool = True) -> Plan:
     """Decide how to store a result, and find now whatever would spoil it.
+
+    Args:
+        is_before_work: decode the source to find damage. Otherwise reading finds it, and the result is dropped.
 
     Raises:
         InputError: the source is damaged, or the result would lose something that the user has not chosen to lose.
@@ -100,7 +104,7 @@ def plan_result(source: FrameSource, out: str | Path, request: Request) -> Plan:
     plan = _plan(source, FOLDER if sinks.is_folder(out) else sinks.suffix_of(out), request)
     if (lost := plan.lost(Cause.UNEXPECTED)) and not request.allow_loss:
         raise _refusal(source, paths.display(out), lost, request)
-    if request.is_footage:
+    if request.is_footage and is_before_work:
         source.check()
     return plan
 
@@ -221,7 +225,10 @@ def _with_video(plan: Plan, source: FrameSource, origin: tracks.Origin, request:
     contents, wanted = tracks.read_contents(origin), _presentation(source, request, plan.color)
     losses = plan.losses | dict.fromkeys(contents.never_kept, Cause.MEANT)
     if plan.suffix not in sinks.VIDEO_SUFFIXES:
-        return replace(plan, losses=losses | dict.fromkeys([*contents.tracks, *contents.unwritable, *wanted.names], Cause.FORMAT))
+        can_hold = plan.suffix in (film.EXR, film.DPX) and source.frame_rate <= _MOST_COUNTED_FRAMES
+        tags = {"timecode": str(contents.timecode)} if can_hold and film.TIMECODE.fullmatch(contents.timecode or "") else {}
+        lost = [name for name in (*contents.tracks, *contents.unwritable, *wanted.names) if name not in tags]
+        return replace(plan, tags=tags, losses=losses | dict.fromkeys(lost, Cause.FORMAT))
     size = request.size or source.size
     encoding = encoding_of(plan.suffix, request.quality, size, plan.color, plan.has_alpha, wanted, source.pixel_aspect)
     kept = encoding.presentation
@@ -237,13 +244,10 @@ def _with_stills(plan: Plan, source: FrameSource, request: Request) -> Plan:
     tags = {name.lower(): text for name, text in images.read_credits(first, is_anonymized=source.is_anonymized).items()}
     if not images.is_dpx_or_exr(first):
         keeps_exif = plan.suffix == ".png" or {plan.suffix, first.suffix.lower()} <= {*film.TIFF}
-        lost = images.lost_exif(first, is_kept=keeps_exif and not source.is_anonymized)
-        return replace(
-            plan,
-            tags=tags,
-            inheritance=film.Inheritance(source.is_anonymized),
-            losses=plan.losses | dict.fromkeys(lost, Cause.MEANT),
-        )
+        losses = dict.fromkeys(images.lost_exif(first, is_kept=keeps_exif and not source.is_anonymized), Cause.MEANT)
+        if further := images.further_channels(first):
+            losses[f"channels {paths.few(further, 3)}"] = Cause.UNEXPECTED
+        return replace(plan, tags=tags, inheritance=film.Inheritance(source.is_anonymized), losses=plan.losses | losses)
     header = film.read_header(first)
     losses = dict(plan.losses)
     is_same_type = plan.suffix == first.suffix.lower()

@@ -12,7 +12,7 @@ from typing import Any
 
 import numpy as np
 
-from vidgen.media import paths, sinks
+from vidgen.media import film, images, paths, sinks
 from vidgen.media.color import SRGB, Color, NativeImage
 from vidgen.media.encoding import Quality
 from vidgen.media.planning import Request, plan_result
@@ -31,9 +31,9 @@ class Result:
         InputError: see `plan_result`.
     """
 
-    def __init__(self, source: FrameSource, out: str | Path, request: Request) -> None:
+    def __init__(self, source: FrameSource, out: str | Path, request: Request, *, is_before_work: bool = True) -> None:
         self._source, self._out, self._quality = source, out, request.quality
-        self.plan = plan_result(source, out, request)
+        self.plan = plan_result(source, out, request, is_before_work=is_before_work)
         has_alpha = self.plan.has_alpha or (request.is_footage and source.is_transparent())
         self._own = replace(request.color or source.color, has_alpha=has_alpha)
         self._originals: Iterator[Frame] | None = None
@@ -45,9 +45,10 @@ class Result:
         source, plan = self._source, self.plan
         if plan.losses:
             self._say(logging.WARNING, f"leaves out the source's {', '.join(plan.losses)}")
-        if source.pixel_aspect != 1 and plan.suffix not in sinks.WITH_PIXEL_ASPECT:
-            self._say(logging.INFO, f"is resampled to square pixels, since {plan.suffix} cannot state their shape")
-        taken_over = {"audio": source.audio, "origin": source.origin, "files": source.paths, "resamples_stills": True}
+        keeps_grid = plan.suffix in (".png", *film.TIFF) and not source.has_clock and all(map(images.is_image, source.paths[:1]))
+        if source.pixel_aspect != 1 and plan.suffix not in sinks.WITH_PIXEL_ASPECT and not keeps_grid:
+            self._say(logging.INFO, f"is resampled to square pixels, since viewers of {plan.suffix} expect them")
+        taken_over = {"audio": source.audio, "origin": source.origin, "files": source.paths, "resamples_stills": not keeps_grid}
         pixels = {"color": plan.color, "has_alpha": plan.has_alpha, "quality": self._quality, "frame_suffix": plan.suffix}
         metadata = {"presentation": plan.presentation, "inheritance": plan.inheritance, "tags": plan.tags}
         try:
@@ -153,7 +154,7 @@ def write_native(
     source: FrameSource, frames: Iterable[Frame], out: str | Path, request: Request | None = None, **options: Any
 ) -> None:
     """Write frames in the color and depth of a clip, as those of `source.native()`."""
-    result = Result(source, out, request or Request())
+    result = Result(source, out, request or Request(), is_before_work=False)
     result.write((replace(frame, pixels=result.of_native(frame.pixels)) for frame in frames), **options)
 
 

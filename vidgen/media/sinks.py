@@ -146,13 +146,24 @@ class _Stills:
     pixel_aspect: Fraction
     files: Sequence[Path]
     inheritance: film.Inheritance
+    first_timecode: str | None
+    frame_rate: Fraction
+
+    def _timecode(self, original: Path | None, index: int) -> str | None:
+        if self.first_timecode is None:
+            return None
+        if original is not None and images.is_dpx_or_exr(original):
+            return film.read_header(original).timecode
+        return tracks.later_timecode(self.first_timecode, index, self.frame_rate)
 
     def write(self, path: Path, pixels: np.ndarray, index: int, *, fast: bool) -> None:
         original = self.files[index] if index < len(self.files) else None
         is_anonymized = self.inheritance.is_anonymized
         if self.suffix == ".png":
             exif = None if original is None else images.kept_exif(original, is_anonymized=is_anonymized)
-            durable.operations.write(path, images.encode_png(pixels, fast=fast, color=self.color, exif=exif))
+            durable.operations.write(
+                path, images.encode_png(pixels, fast=fast, color=self.color, exif=exif, aspect=self.pixel_aspect)
+            )
             return
         types = {self.suffix, original.suffix.lower()} if original else set()
         film.write(
@@ -164,6 +175,7 @@ class _Stills:
             original=original if len(types) == 1 or types == {*film.TIFF} else None,
             inheritance=self.inheritance,
             credits_=None if original is None else images.read_credits(original, is_anonymized=is_anonymized),
+            timecode=self._timecode(original, index),
         )
 
 
@@ -373,7 +385,7 @@ def open_sink(
         num_frames: how many are expected, to announce a huge animation.
         frame_suffix: of the files in a folder.
         presentation, inheritance, tags: see `vidgen.media.planning.Plan`.
-        resamples_stills: whether those that cannot state a pixel aspect are resampled too, although they then match no mask.
+        resamples_stills: whether those whose pixel aspect viewers ignore are resampled too, although they then match no mask.
 
     Raises:
         InputError: no frame was written, or the suffix is unknown or does not keep labels exact.
@@ -389,7 +401,9 @@ def open_sink(
         suffix = Path(pattern or place.path).suffix.lower()
         is_resampled = kind == "pictures" and suffix not in WITH_PIXEL_ASPECT and (resamples_stills or suffix not in STILL_SUFFIXES)
         stretch, pixel_aspect = (pixel_aspect, Fraction(1)) if is_resampled else (Fraction(1), pixel_aspect)
-        stills = _Stills(suffix, color, pixel_aspect, files, inheritance or film.Inheritance())
+        stills = _Stills(
+            suffix, color, pixel_aspect, files, inheritance or film.Inheritance(), (tags or {}).get("timecode"), frame_rate
+        )
         sink: FrameSink
         with ExitStack() as writing:
             if pattern is not None:

@@ -64,6 +64,7 @@ class Contents:
     """What a video file holds besides its frames, in words.
 
     Attributes:
+        timecode: of the first frame of the part.
         tracks: what another video can take over.
         unwritable: what none can, since PyAV cannot write it.
         never_kept: what may tell where it was filmed, or describes the frames as they were.
@@ -92,6 +93,8 @@ def _read_contents(origin: Origin, _: object) -> Contents:
             presentation = Presentation.of(frame, conversion)
             timecode = timecode or conversion.timecode(frame)
             side_data = [kind for kind in (*_UNWRITABLE, *_OF_THE_OLD_PIXELS) if conversion.side_data(frame, kind)]
+        rate, first = mean_frame_rate(images), (images.start_time or 0) * Fraction(images.time_base)
+        timecode = timecode and later_timecode(timecode, max(0, round(((origin.start or 0) - first) * rate)), rate)
         found = {"sound": streams.audio, "subtitles": streams.subtitles, "further video tracks": _streams(source, "video")}
         found |= {"chapters": source.chapters(), "timecode": timecode, "creation time": "creation_time" in tags}
         found |= {"attachments": streams.attachments}
@@ -207,11 +210,8 @@ def copy_metadata(origin: Origin, container: Any) -> None:
             container.metadata["creation_time"] = created.partition(";")[0]  # FFmpeg joins repeated tags
         if (reel := _tag(source, "reel_name")) and origin.passed_on({"reel_name": reel}):
             container.metadata["reel_name"] = container.streams.video[0].metadata["reel_name"] = reel
-        start = origin.start or Fraction(0)
         if timecode := read_contents(origin).timecode:
-            images = video_stream(paths.display(origin.path), source)
-            rate, first = mean_frame_rate(images), (images.start_time or 0) * Fraction(images.time_base)
-            container.metadata["timecode"] = later_timecode(timecode, max(0, round((start - first) * rate)), rate)
+            container.metadata["timecode"] = timecode
         chapters: list[dict[str, Any]] = []
         for chapter in source.chapters():
             if span := _within(origin, chapter["start"], chapter["end"], Fraction(chapter["time_base"])):

@@ -383,19 +383,25 @@ class NumpySource(FrameSource):
             self.frame_names = _result_names(self.paths)
 
     def __iter__(self) -> Iterator[Frame]:
-        return map(self._frame, self._indices)
+        return self.between(0, self.count())
 
     def count(self) -> int:
         return len(self._indices)
 
     def read(self, start: int, stop: int) -> list[Frame]:
         check_range(self.name, start, stop, self.count())
-        return list(map(self._frame, self._indices[start:stop]))
+        return list(self.between(start, stop))
+
+    def between(self, start: int, stop: int) -> Iterator[Frame]:
+        indices = self._indices[start:stop]
+        if len(self._files) > 1:
+            yield from map(self._frame, indices)
+            return
+        for index, ids in zip(indices, self._first_maps[indices.start : indices.stop], strict=True):
+            name = f"{self.name} frame {index}"
+            yield Frame(label_arrays.to_ids(ids, name), int(self._times[index]), name)
 
     def _frame(self, index: int) -> Frame:
-        if len(self._files) == 1:
-            name = f"{self.name} frame {index}"
-            return Frame(label_arrays.to_ids(self._first_maps[index], name), int(self._times[index]), name)
         name, maps = paths.display(self._files[index]), label_arrays.open_maps(self._files[index])
         ids = label_arrays.to_ids(maps[0], name)
         if maps.shape[:3] != (1, *self.size):

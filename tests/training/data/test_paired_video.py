@@ -156,7 +156,7 @@ def test_different_frame_rates_are_named(tmp_path):
     write_video(tmp_path / "target.mkv", COLOR, rate=30)
     assert any("paired in order, not by time" in note for note in check(tmp_path)["notes"])
     with pytest.raises(InputError) as caught:
-        vidgen.choose(source, target=write_video(tmp_path / "half.mkv", COLOR[::2], rate=12))
+        vidgen.choose(source, target=write_video(tmp_path / "half.mkv", COLOR[:-1], rate=12))
     assert "24 and 12 frames per second" in caught.value.hint
 
 

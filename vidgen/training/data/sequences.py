@@ -406,7 +406,8 @@ def _other_rate(source: FrameSource, other: FrameSource) -> str | None:
     if not (source.has_clock and other.has_clock) or source.frame_rate == other.frame_rate:
         return None
     first, second = (f"{float(clip.count() / clip.frame_rate):.2f}" for clip in (source, other))
-    return f"videos of different frame rates are paired by time, but these last {first} and {second} seconds"
+    rates = f"{float(source.frame_rate):.4g} and {float(other.frame_rate):.4g} frames per second"
+    return f"they have {rates}, and cannot be paired by time, since they last {first} and {second} seconds"
 
 
 def find_table(settings: DataSettings, sequences: list[Sequence]) -> LabelTable | None:

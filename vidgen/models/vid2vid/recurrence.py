@@ -244,6 +244,8 @@ class Recurrence(Translator[Carry]):
     def _appended(self, past: Tensor, frame: Tensor, begins: Tensor | None) -> Tensor:
         """Return the past one frame later. Before a first frame lie its copies, or zeros if the model was trained that way."""
         newest = frame.unsqueeze(1)
+        if past.shape[1] == 1 and self.upscale > 1 and is_plain_inference():  # a copy takes 400 MB at 8K
+            return newest
         later = torch.cat([past[:, 1:], newest], dim=1)
         if begins is None:
             return later

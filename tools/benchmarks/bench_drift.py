@@ -1,18 +1,23 @@
 """How well the drift tells decayed long videos from sound and real ones, beside three simpler measures.
 
-    python tools/benchmarks/bench_drift.py DATA [--part tuning|held-out] [--scores FOLDER]
+    python tools/benchmarks/bench_drift.py DATA [FOOTAGE...] [--part tuning|held-out|footage] [--scores FOLDER]
+    python tools/benchmarks/bench_drift.py DATA --copies CLIP
 
 DATA has `long/` with clips.csv (file, group, decay from 0 to 3), and real footage in which the camera travels or the light changes.
 Every third prompt and every third real clip are held out. docs/benchmarks.md says which settings were chosen without them.
+FOOTAGE is further real video, in which only false alarms are counted.
 """
 
 from __future__ import annotations
 
 import csv
+import tempfile
 from collections.abc import Callable, Iterator, Sequence
+from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
+import av
 import click
 import cv2
 import numpy as np
@@ -38,6 +43,8 @@ MORE_FOOTAGE = (
 DECAYED_GRADE = 2
 NUM_FRAMES, NUM_EARLY, NUM_LATE = 14, 2, 3
 """The baselines compare the last of so many evenly spaced frames with the first."""
+COPIES = {"half the frame rate": (2, 1, 18), "half the size": (1, 2, 18), "CRF 35": (1, 1, 35)}
+"""By what each divides the frame rate and the sides, and its CRF."""
 
 
 class Clip(NamedTuple):
@@ -98,7 +105,12 @@ def measure(clip: Clip, folder: Path | None) -> Result:
     """Measure a clip in all ways. A score that is withheld counts as no decay."""
     report = report_on(clip.path, folder)
     measures = {"drift": report.drift or 0.0, **baselines(clip.path), "consistency": -(report.consistency or 100.0)}
-    return Result(clip, measures, any("drift" in finding.kind and finding.level for finding in report.findings))
+    return Result(clip, measures, reports_drift(report))
+
+
+def reports_drift(report: Report) -> bool:
+    """Tell whether a report has a moderate or severe finding of any kind of drift."""
+    return any("drift" in finding.kind and finding.level for finding in report.findings)
 
 
 def figures(results: Sequence[Result]) -> dict[str, str]:
@@ -122,12 +134,38 @@ def figures(results: Sequence[Result]) -> dict[str, str]:
     return cells
 
 
+def drift_of_copies(path: Path) -> dict[str, float | None]:
+    """Measure the drift of the `COPIES` of a clip."""
+    drifts = {}
+    with tempfile.TemporaryDirectory() as folder:
+        for name, (step, reduction, crf) in COPIES.items():
+            source, copy = open_source(path), Path(folder, f"{name}.mp4")
+            with av.open(str(copy), "w") as file:
+                stream = file.add_stream("libx264", source.frame_rate / step, options={"crf": str(crf), "preset": "veryfast"})
+                stream.height, stream.width = (side // reduction // 2 * 2 for side in source.size)
+                for frame in islice(source, 0, None, step):
+                    pixels = cv2.resize(frame.pixels, (stream.width, stream.height), interpolation=cv2.INTER_AREA)
+                    file.mux(stream.encode(av.VideoFrame.from_ndarray(pixels)))
+                file.mux(stream.encode())
+            drifts[name] = report_on(copy, None).drift
+    return drifts
+
+
 @click.command(help=__doc__)
 @click.argument("data", type=click.Path(exists=True, file_okay=False, path_type=Path))
-@click.option("--part", type=click.Choice(["tuning", "held-out"]), help="Measure only these clips.")
+@click.argument("footage", nargs=-1, type=click.Path(path_type=Path))
+@click.option("--part", type=click.Choice(["tuning", "held-out", "footage"]), help="Measure only these clips.")
+@click.option("--copies", multiple=True, metavar="CLIP", help="Instead, compare a clip of DATA with smaller copies of it.")
 @click.option("--scores", type=click.Path(file_okay=False, path_type=Path), help="Keep the reports here, and reuse them.")
-def main(data: Path, part: str | None, scores: Path | None) -> None:
+def main(data: Path, footage: Sequence[Path], part: str | None, copies: Sequence[str], scores: Path | None) -> None:
     """Print a line for each clip, and the table."""
+    for name in copies:
+        click.echo(f"{name}: drift {report_on(data / name, scores).drift}, {drift_of_copies(data / name)}")
+    for path in footage if part in (None, "footage") else ():
+        report = report_on(path, scores)
+        click.echo(f"{path.name} (footage): drift {report.drift}{', reported' * reports_drift(report)}")
+    if copies or part == "footage":
+        return
     parts: dict[str, list[Result]] = {}
     for clip in list_clips(data):
         name = "held-out" if clip.is_held_out else "tuning"

@@ -13,7 +13,7 @@ from vidgen.evaluation.metrics.letterbox import Letterbox
 from vidgen.evaluation.report import Crop, DriftCurve, Finding
 from vidgen.evaluation.severity import MODERATE, SEVERE, severity_of
 
-ONSET = 2 / 3 * DECAYED
+ONSET = 5 / 6 * DECAYED
 """The decay begins where the curve passes this value for good. Sound video mostly stays below it."""
 NUM_SHOWN_FRAMES = 6
 
@@ -36,8 +36,6 @@ def decay_finding(shot: ShotDrift, times: Sequence[float], letterbox: Letterbox)
     # Each value describes the window before it.
     first = bisect.bisect_left(times, times[shot.frames[rise]] - WINDOW_SECONDS / 2, lo=shot.first)
     spoiled = MODERATE + (SEVERE - MODERATE) * max(shot.late.drift - DECAYED, 0) / (RUINED - DECAYED)
-    if shot.may_be_scenery:
-        spoiled = MODERATE / 2
     shown = dict.fromkeys(round(frame) for frame in np.linspace(shot.first, shot.last, NUM_SHOWN_FRAMES))
     box = list(letterbox.corners)
     return Finding(

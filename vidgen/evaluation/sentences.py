@@ -128,8 +128,6 @@ def _drift_sentence(finding: Finding, num_others: int) -> str:
     how = " and ".join(filter(None, [", ".join(others), last]))
     again = f"; {_counted(num_others, 'more shot')}" if num_others else ""
     what = KINDS[DRIFT].sentence.format(start=_time(finding.start), how=how)
-    if not finding.level:
-        what += ", unless that is only new scenery"
     return printable(f"{what} ({finding.severity}; worst at {_time(finding.worst)}{again}).")
 
 
@@ -151,7 +149,10 @@ def _conclusion(report: Report, inspection: Inspection) -> str:
         score += _score("Consistency", report.consistency, inspection.consistency_cause)
     elif inspection.consistency_withheld and report.steadiness is not None:
         score += f" No consistency score, since {inspection.consistency_withheld}."
-    if report.drift is not None:
+    is_unexplained = (report.drift or 0) >= DECAYED and all(finding.kind != DRIFT for finding in report.findings)
+    if is_unexplained:
+        score += f" Drift {report.drift:.0f}, which may come from new scenery as well as from decay."
+    elif report.drift is not None:
         score += f" Drift {report.drift:.0f}, where {DECAYED:.0f} or more suggests decay."
     if report.findings:
         return f"{_verdict_on_findings(report)}: {_counted(len(report.findings), 'finding')} in {length}.{score}"
@@ -161,6 +162,8 @@ def _conclusion(report: Report, inspection: Inspection) -> str:
         return f"Restless, although no single fault stands out in {length}.{score}"
     if is_low(report.consistency):
         return f"Little flicker, but {_LOW_CONSISTENCY} in {length}.{score}"
+    if is_unexplained:
+        return f"No fault found in {length}, but it ends unlike its start.{score}"
     return f"Steady: no flicker, boiling or sticking texture, stutter, popping or drift found in {length}.{score}"
 
 

@@ -23,8 +23,9 @@ def patches(scene: int = 0, shift: float = 0.0, tint: float = 0.0) -> Patches:
     """Unrelated features for each scene, all moved in one direction."""
     features = np.random.default_rng(scene).normal(size=(NUM_PATCHES, 200))
     features /= np.linalg.norm(features, axis=1, keepdims=True)
-    colors = np.column_stack([np.linspace(20, 80, NUM_PATCHES), np.full((NUM_PATCHES, 2), (10 + tint, 0))])
-    return Patches(features + shift * np.eye(200)[0], features, colors, np.ones(NUM_PATCHES), np.ones(NUM_PATCHES))
+    drifted = (1 - shift) * features
+    colors = np.column_stack([np.full(NUM_PATCHES, 50), np.full((NUM_PATCHES, 2), (10 + tint, 0))])
+    return Patches(features + shift * np.eye(200)[0], drifted, features, colors, np.ones(NUM_PATCHES), np.ones(NUM_PATCHES))
 
 
 def drifts_of(frames: list[Patches | None], rate: float = 3, cuts: tuple[int, ...] = ()) -> list[ShotDrift]:
@@ -39,7 +40,7 @@ def drifts_of(frames: list[Patches | None], rate: float = 3, cuts: tuple[int, ..
 
 def test_a_common_shift_counts_in_full_and_new_places_do_not() -> None:
     assert change_between(patches(), patches(shift=0.2)).shift == pytest.approx(20)
-    assert change_between(patches(), patches(tint=20)).drift == pytest.approx(5)
+    assert change_between(patches(), patches(tint=20)).shift == pytest.approx(5)
     moved = Patches(*(values[::-1] for values in patches()))
     assert change_between(patches(), moved).drift == pytest.approx(0, abs=1e-6)
     with_new = change_between(patches(), Patches.joined([patches(scene=1), moved]))
@@ -47,11 +48,25 @@ def test_a_common_shift_counts_in_full_and_new_places_do_not() -> None:
     assert 15 < with_new.drift < 25  # half of its patches are new
 
 
-def test_new_things_alone_may_be_scenery() -> None:
-    crowded = Patches.joined([patches(), patches(1), patches(2)])
-    (shot,) = drifts_of([patches()] * 6 + [crowded] * 20)
-    assert shot.has_decayed
-    assert shot.may_be_scenery
+def test_things_that_only_leave_or_only_arrive_are_no_shift() -> None:
+    crowded = Patches.joined([patches(), patches(1, shift=1), patches(2, shift=1)])
+    for start, end in ((crowded, patches()), (patches(), crowded)):
+        change = change_between(start, end)
+        assert change.drift > DECAYED
+        assert not change.is_decay(DECAYED)
+
+
+def test_shade_is_no_change_of_color() -> None:
+    lit = patches(tint=40)
+    black = np.array([-16, 0, 0])
+    shaded = lit._replace(colors=black + 0.6 * (lit.colors - black))
+    assert change_between(lit, shaded).color == pytest.approx(0, abs=1e-6)
+
+
+def test_a_high_drift_without_a_finding_is_not_called_steady() -> None:
+    conclusion = answer(inspect(pan(10)).model_copy(update={"drift": 25.0}))[0]
+    assert "but it ends unlike its start" in conclusion
+    assert "Drift 25, which may come from new scenery" in conclusion
 
 
 def test_each_shot_is_compared_with_its_own_start_but_a_jump_within_a_scene_begins_none() -> None:
@@ -87,13 +102,13 @@ def swaying(seconds: float, rate: int, decay_from: float = np.inf, photo: np.nda
 
 @pytest.mark.long
 def test_decay_is_found_dated_named_and_shown(real_weights, tmp_path: Path) -> None:
-    report = inspect(saved(tmp_path / "decay.mp4", swaying(10, 4, decay_from=3), 4), fail_if=["drift>24"])
+    report = inspect(saved(tmp_path / "decay.mp4", swaying(10, 4, decay_from=3), 4), fail_if=["drift>18"])
     (finding,) = (each for each in report.findings if each.kind == "drift")
     assert finding.level
     assert 3 <= finding.start <= 6
     assert {"colors saturate", "detail melts"} <= set(finding.changes)
     assert answer(report)[1].startswith(f"The picture decays from {finding.start:.1f} s on: ")
-    assert report.faults == [f"drift is {report.drift:g}, which is > 24"]
+    assert report.faults == [f"drift is {report.drift:g}, which is > 18"]
     (curve,) = report.drift_curves
     assert curve.values[0] < DECAYED / 2 < DECAYED < curve.values[-1]
     report.save(tmp_path / "scores.json")

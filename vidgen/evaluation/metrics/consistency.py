@@ -131,13 +131,13 @@ class ConsistencyMeter:
         structure = changes.coarse / (changes.coarse + STRUCTURE_LEVELS)
         weights = cv2.resize(structure, self._grid[::-1], interpolation=cv2.INTER_AREA)
         small = cv2.resize(pixels, [PATCH_PIXELS * side for side in self._grid[::-1]], interpolation=cv2.INTER_AREA)
-        early, features = self._layers(small, self._grid, [drift.NUM_BLOCKS, None])
-        now = _KeyFrame(index, features, weights, np.zeros_like(flow), np.ones_like(structure))
+        features = self._layers(small, self._grid, drift.DEPTHS)
+        now = _KeyFrame(index, features[-1], weights, np.zeros_like(flow), np.ones_like(structure))
         if self._keys:
             self._measure_interval(self._keys[-1], now)
             self._find_morphing(self._keys[0], now)
         self._keys.append(now)
-        return drift.Patches.of(small, early, features, self._uncovered)
+        return drift.Patches.of(small, features, self._uncovered)
 
     def score(self, edits: Sequence[int], stalled_share: float) -> Score:
         """Give the consistency, or the reason why there is none; `edits` are those of `deliberate_cuts`."""

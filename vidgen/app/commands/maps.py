@@ -55,9 +55,9 @@ class KindTask(ClipTask):
 class MapInputs(Task):
     """Further inputs for the scores of maps."""
 
-    flow_files: Annotated[Path | None, Option("FOLDER", several="never", contents=("**/*.flo",))] = None
+    flow_files: Annotated[Path | None, Option("FOLDER", several="each", contents=("**/*.flo",))] = None
     """Use this flow: a .flo file for each pair of frames, from the earlier into the later."""
-    backward_flow_files: Annotated[Path | None, Option("FOLDER", several="never", contents=("**/*.flo",))] = None
+    backward_flow_files: Annotated[Path | None, Option("FOLDER", several="each", contents=("**/*.flo",))] = None
     """The same from the later into the earlier, for opw_nvds."""
     depth_scale: Positive | None = None
     """Steps per meter of depth in whole numbers, such as 1000 for millimeters."""
@@ -65,5 +65,5 @@ class MapInputs(Task):
     """Leave out true depth from here on, in abs_rel and tae."""
     valid_masks: Annotated[Source | None, Option("INPUT", several="each")] = None
     """Masks of the pixels that count in opw, rtc, tcc and tae."""
-    cameras: Annotated[Path | None, Option("FILE", several="never")] = None
+    cameras: Annotated[Path | None, Option("FILE", several="each")] = None
     """True cameras for tae: an .npz with intrinsics, and poses from camera to world."""

@@ -35,7 +35,10 @@ class Companion:
         self._folder = Path(paths.expanded(self._text))
         self._is_single = not several and not self._folder.is_dir()
         self._candidates: list[Path] = []
-        if option in ("depth", "target", "valid_masks") and (floats := _float_clips(self._folder)):
+        if option in ("flow_files", "backward_flow_files", "cameras"):  # these are no clips
+            entries = paths.list_folder(self._folder) if self._folder.is_dir() else []
+            self._candidates = [entry for entry in entries if entry.is_dir() or entry.suffix == ".npz"] or [self._folder]
+        elif option in ("depth", "target", "valid_masks") and (floats := _float_clips(self._folder)):
             self._candidates = floats
             self._is_single = not several and floats == [self._folder]
         elif not self._is_single:

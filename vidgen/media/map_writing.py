@@ -7,8 +7,10 @@ import itertools
 import os
 import zipfile
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import ExitStack
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import cv2
 import numpy as np
@@ -86,7 +88,9 @@ def _write(maps: Maps, values: Iterable[np.ndarray], out: str | Path, request: R
     if label_arrays.is_array(place.path):
         with durable.replacing_output(place) as temporary:
             name = _name_of_array(maps) if place.path.suffix.lower() == ".npz" else None
-            _write_stack(temporary, name, map(_array_restorer(maps), (frame.pixels for frame in frames)), maps.source.count())
+            arrays = map(_array_restorer(maps), (frame.pixels for frame in frames))
+            with durable.appending(temporary) as file:
+                _write_array(_Stream(file), name, arrays, _shape_of_stack(maps, first))
     else:
         _write_video(maps, first, frames, out, request, claim)
 
@@ -124,7 +128,7 @@ def _array_restorer(maps: Maps) -> Callable[[np.ndarray], np.ndarray]:
     """Return what undoes the reading of arrays of ids, which narrows their type and turns a negative id into 255."""
     if not isinstance(maps.source, NumpySource):
         return lambda pixels: pixels
-    ignored = min(label_arrays.load(file).min() for file in maps.source.paths)
+    ignored = min(ids.min() for file in maps.source.paths for ids in label_arrays.open_maps(file))
     return lambda ids: (np.where(ids == _VOID, ignored, ids) if ignored < 0 else ids).astype(ignored.dtype)
 
 
@@ -136,28 +140,37 @@ def _name_of_array(maps: Maps) -> str:
         return str(archive.files[0])
 
 
-def _write_stack(path: Path, name: str | None, maps: Iterable[np.ndarray], count: int) -> None:
-    """Write an .npy map by map, or an .npz whose array has a name."""
-    if name is None:
-        with durable.appending(path) as file:
-            for index, pixels in enumerate(maps):
-                if not index:
-                    header = {"descr": pixels.dtype.str, "fortran_order": False, "shape": (count, *pixels.shape)}
-                    np.lib.format.write_array_header_1_0(file, header)
-                file.write(pixels.tobytes())
-        return
-    durable.operations.write(path, _encode_array(np.stack(list(maps)), name))  # an archive is read as a whole too
+def _shape_of_stack(maps: Maps, first: Frame) -> tuple[int, ...]:
+    """Return the shape of all maps in one array, with the axes of one entry that their own stack has, as in [T,1,H,W]."""
+    shape = maps.source.count(), *maps.with_values(first, maps.values(first)).pixels.shape
+    file, *others = maps.source.paths
+    if others or not label_arrays.is_array(file):
+        return shape
+    sides = iter(shape)
+    return tuple(1 if side == 1 else next(sides) for side in label_arrays.Stored.at(file).shape)
 
 
-def _encode_array(array: np.ndarray, name: str | None) -> bytes:
-    """Return the content of an .npy, or of an .npz whose array has a name."""
-    content, packed = io.BytesIO(), io.BytesIO()
-    np.lib.format.write_array(content, array)
-    if name is None:
-        return content.getvalue()
-    with zipfile.ZipFile(packed, "w", zipfile.ZIP_DEFLATED) as archive:
-        archive.writestr(f"{name}.npy", content.getbuffer())
-    return packed.getvalue()
+class _Stream(io.RawIOBase):
+    """A file that grows, as NumPy and zipfile expect it."""
+
+    def __init__(self, file: durable.Appender) -> None:
+        self._file = file
+
+    def write(self, data: Any) -> int:
+        self._file.write(data)
+        return len(data)
+
+
+def _write_array(stream: Any, name: str | None, parts: Iterable[np.ndarray], shape: tuple[int, ...]) -> None:
+    """Write an .npy part by part, or an .npz whose array has a name."""
+    with ExitStack() as opened:
+        if name is not None:
+            archive = opened.enter_context(zipfile.ZipFile(stream, "w", zipfile.ZIP_DEFLATED, compresslevel=1))
+            stream = opened.enter_context(archive.open(f"{name}.npy", "w", force_zip64=True))
+        for index, part in enumerate(parts):
+            if not index:
+                np.lib.format.write_array_header_1_0(stream, {"descr": part.dtype.str, "fortran_order": False, "shape": shape})
+            stream.write(part.tobytes())
 
 
 def _write_files(maps: Maps, changes: Iterable[tuple[Frame, np.ndarray]], out: str | Path, place: durable.Output) -> None:
@@ -187,7 +200,9 @@ def _write_files(maps: Maps, changes: Iterable[tuple[Frame, np.ndarray]], out: s
 def _encode(frame: Frame, suffix: str, original: Path | None, name: str) -> bytes:
     pixels, content = frame.pixels, io.BytesIO()
     if suffix in (".npy", ".npz"):
-        return _encode_array(pixels, name if suffix == ".npz" else None)
+        shape = label_arrays.Stored.at(original).shape if original and label_arrays.is_array(original) else pixels.shape
+        _write_array(content, name if suffix == ".npz" else None, [pixels], shape)
+        return content.getvalue()
     if suffix == ".png" and (indexed := _indexed(frame, original)) is not None:
         indexed.save(content, "PNG")
         return content.getvalue()

@@ -366,7 +366,7 @@ def list_maps(where: str | Path) -> list[Path]:
     location = paths.split_cut(paths.expanded(where))[0]
     cut = paths.expanded(where).removeprefix(location)
     floats = list(filter(depth.is_float_file, depth.list_files(location)))
-    if len(floats) > 1 and _is_stack(floats[0]):
+    if len(floats) > 1 and label_arrays.open_stack(floats[0]):
         return [Path(f"{file}{cut}") for file in floats]
     if floats:
         return [Path(where)]
@@ -374,13 +374,6 @@ def list_maps(where: str | Path) -> list[Path]:
     folders = [entry for entry in entries if entry.is_dir() and any(map(depth.is_float_file, paths.list_folder(entry)))]
     is_clip = os.path.isdir(location) and len(depth.list_files(location)) > 1
     return [Path(f"{folder}{cut}") for folder in folders] if folders and not is_clip else list_sources(where)
-
-
-def _is_stack(file: Path) -> bool:
-    if not label_arrays.is_array(file):
-        return False
-    shape = label_arrays.load(file).squeeze().shape
-    return len(shape) > 3 or (len(shape) == 3 and shape[2] > 4)
 
 
 def are_label_maps(where: str | Path) -> bool:

@@ -197,6 +197,18 @@ def test_the_page_shows_findings_over_the_footage(flows, run, monkeypatch):
     assert read_reports(Path("scores.json"))[None].findings[0].kind == "class_flicker"
 
 
+def test_each_clip_of_a_batch_gets_its_own_flow_files(run, capsys):
+    for name, flow in {"a": true_flow(), "b": -true_flow()}.items():
+        write_frames(Path("maps", name), IDS)
+        write_flows(Path("flow", name), flow)
+    assert cli.main(["evaluate", "maps", "--flow-files", "flow", "-o", "scores"]) == 0, capsys.readouterr().err
+    assert cli.main(["evaluate", "maps/a", "--flow-files", "flow/a", "-o", "alone"]) == 0, capsys.readouterr().err
+    a, b, alone = (values(json.loads(Path(f"{name}.json").read_bytes()))["tc"] for name in ("scores/a", "scores/b", "alone/a"))
+    assert b < 0.7 < a == alone
+    assert cli.main(["evaluate", "maps", "--flow-files", "flow/a", "-o", "shared"]) != 0
+    assert "each input needs its own" in capsys.readouterr().err
+
+
 # --- the authors' programs ------------------------------------------------------------------------------------------------
 
 

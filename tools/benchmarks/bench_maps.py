@@ -41,6 +41,8 @@ CLIPS = {
 }
 THIN_IN_CITYSCAPES, THIN_IN_CAMVID = (17, 19, 20), (2, 6)
 """Poles, lights and signs."""
+COMMON_PIXELS = 100
+"""In a frame, on average. TC rises by several points whenever a class of a few stray pixels goes entirely."""
 MAX_FRAMES, MATTE_HEIGHT = 40, 240
 Row = dict[str, float | None]
 
@@ -68,7 +70,7 @@ def read_footage(where: str) -> np.ndarray:
     return np.stack([frame.pixels for frame in open_source(where)])
 
 
-def scorer(footage: np.ndarray, kind: MapKind, folder: Path) -> Callable[..., Row]:
+def scorer(footage: np.ndarray, kind: MapKind, folder: Path, common: Sequence[int] = ()) -> Callable[..., Row]:
     """Estimate the learned flow once, and return a function from maps to their scores."""
     engine = create_engine("learned")
     for index, pair in enumerate(itertools.pairwise(footage)):
@@ -77,15 +79,19 @@ def scorer(footage: np.ndarray, kind: MapKind, folder: Path) -> Callable[..., Ro
     def scores(maps: np.ndarray, truth: np.ndarray | None = None) -> Row:
         source = None if kind == "labels" else footage
         report = evaluate_maps(maps, kind=kind, source=source, target=truth, flow_files=folder)
-        return {key: report[key] for key in report.metrics}
+        row = {key: report[key] for key in report.metrics}
+        if report.maps is not None and common:
+            name_of = open_maps(maps, kind).name_of  # type: ignore[attr-defined]
+            row["tc, common classes"] = float(np.mean([report.maps.classes["tc"].get(name_of(id_), 0) for id_ in common]))
+        return row
 
     return scores
 
 
 def of_labels(maps_at: str, footage_at: str, thin: Sequence[int], folder: Path) -> Iterator[tuple[str, Row]]:
-    """Yield TC, the mIoU with the input, the number of thin pixels by that of the input, and the share of those that stay."""
+    """Yield TC, also of the common classes alone, the mIoU with the input, and the thin pixels: how many there are and stay."""
     maps, footage = np.stack(list(open_maps(maps_at, "labels"))).astype(np.uint8), read_footage(footage_at)
-    scores = scorer(footage, "labels", folder)
+    scores = scorer(footage, "labels", folder, np.flatnonzero(np.bincount(maps.ravel()) >= COMMON_PIXELS * len(maps)).tolist())
     for name, result in versions(maps, footage, "labels"):
         (overlap := MeanIou()).add(maps, result)
         stay, before, after = (sum(each[id_] for id_ in thin) for each in (overlap.shared, overlap.in_reference, overlap.in_other))
@@ -132,7 +138,7 @@ def of_mattes(data: Path, clip: str, folder: Path) -> Iterator[tuple[str, Row]]:
 
 
 def of_speed(data: Path, folder: Path) -> Iterator[tuple[str, Row]]:
-    """Yield the CPU time of the whole command for a frame of 1024x512, and that of its flow in both directions."""
+    """Yield the CPU time of the whole command for a frame of 1024x512, and that of the flow of labels in both directions."""
     footage, labels = (f"{data}/cityscapes_drives/{part}/aachen0" for part in ("images", "labels"))
     ids, frames = np.stack(list(open_maps(labels, "labels"))), read_footage(footage)
     np.save(folder / "depth.npy", np.float32(1 + ids + np.linspace(50, 0, ids.shape[1])[:, None]))

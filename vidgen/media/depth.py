@@ -222,8 +222,7 @@ def open_depth(
         except LossyLabelsError:
             return open_source(where, start=start, end=end)
         return source
-    is_stack = len(files) == 1 and label_arrays.is_array(files[0])
-    maps: Sequence[Path | np.ndarray] = _split_stack(label_arrays.load(files[0])) if is_stack else files
+    maps: Sequence[Path | np.ndarray] = (label_arrays.open_stack(files[0]) if len(files) == 1 else None) or files
     source = _DepthMaps(paths.display(location), maps, cut.with_bounds(start, end), frame_rate, read)
     source.paths = source.paths or tuple(files)
     return source
@@ -258,7 +257,7 @@ class _DepthMaps(FrameSource):
         self._maps = maps[slice(*cut_range(name, np.arange(len(maps)), 1 / frame_rate, cut))]
         self.name, self.size = name, read(self._maps[0]).shape[:2]
         self.time_base, self.frame_rate, self.num_frames = 1 / frame_rate, frame_rate, len(self._maps)
-        self.paths = tuple(one for one in self._maps if isinstance(one, Path))
+        self.paths = () if isinstance(maps, label_arrays.Stack) else tuple(one for one in self._maps if isinstance(one, Path))
 
     def __iter__(self) -> Iterator[Frame]:
         return self.between(0, self.count())

@@ -17,6 +17,8 @@ from vidgen.media import integrity, paths
 
 _MAX_UNPACKED_BYTES = 2 << 30
 """Of what is read at once."""
+_SKIPPED_BYTES = 1 << 20
+"""How much is unpacked at a time on the way to a map."""
 _MAX_ID, _VOID = 65535, 255
 _ARGMAX_HINT = "save the class of each pixel, such as the argmax of the scores"
 
@@ -92,6 +94,7 @@ def _opened(path: Path) -> Iterator[IO[bytes]]:
                 held = paths.few([Path(entry.filename).stem for entry in entries])
                 raise InputError(f"{name}: holds the arrays {held}; expected one", hint="save the maps alone")
             with archive.open(entries[0]) as entry:
+                entry.MAX_SEEK_READ = _SKIPPED_BYTES  # type: ignore[attr-defined]
                 yield entry
     except InputError:
         raise

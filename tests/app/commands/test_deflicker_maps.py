@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import tracemalloc
 from fractions import Fraction
 from pathlib import Path
 
@@ -17,7 +18,9 @@ from tests.media_clips import write_clip
 from vidgen.app import cli
 from vidgen.media import depth, labels
 from vidgen.media.frames import open_sink
+from vidgen.media.map_writing import output_places, write_maps
 from vidgen.media.maps import are_label_maps, open_maps
+from vidgen.media.planning import Request
 from vidgen.system import durable
 
 FOOTAGE, IDS = panning(6)
@@ -85,6 +88,8 @@ LABEL_FORMATS = {
     "video": (lambda ids: ids, stack("maps.mkv", ffv1)),
     "npy": (lambda ids: np.where(ids == WALL, -1, ids.astype(np.int64)), stack("maps.npy", np.save)),
     "npy for each": (lambda ids: ids.astype(np.int32), each(".npy", np.save)),
+    "npy with a channel": (lambda ids: ids[:, None], stack("maps.npy", np.save)),
+    "npy in Fortran's order": (np.asfortranarray, stack("maps.npy", np.save)),
     "npz": (lambda ids: ids, stack("maps.npz", lambda name, maps: np.savez(name, classes=maps))),
 }
 
@@ -150,6 +155,21 @@ def test_depth_and_mattes_keep_their_format_and_unit(name, capsys):
     if name.endswith("exr"):
         colors = OpenImageIO.ImageBuf(str(after.source.paths[3])).get_pixels("float")[..., :3]
         assert np.array_equal(colors, FOOTAGE[0] / np.float32(255))
+
+
+@pytest.mark.parametrize("kind", ["labels", "depth"])
+def test_an_archive_is_read_and_written_without_holding_its_stack(kind):
+    np.savez_compressed("maps.npz", stack := np.tile(IDS.astype(np.float64), (10, 2, 2)))
+    tracemalloc.start()
+    try:
+        maps = open_maps("maps.npz", kind)
+        with durable.claim(output_places("maps.npz", "copy.npz")) as claim:
+            write_maps("maps.npz", maps, maps, "copy.npz", Request(), claim)
+        peak = tracemalloc.get_traced_memory()[1]
+    finally:
+        tracemalloc.stop()
+    assert peak < stack.nbytes / 2
+    assert np.array_equal(np.load("copy.npz")["arr_0"], stack)
 
 
 def test_a_label_table_comes_along(capsys):

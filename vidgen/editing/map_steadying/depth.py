@@ -37,6 +37,9 @@ def steadied_depth(
         ceiling: the highest number of files that hold whole numbers.
     """
 
+    def stations() -> Iterator[Station]:
+        return linked(maps, footage, rough_flow)  # the correction is smooth, and gains nothing from a finer one
+
     def small(station: Station) -> Station:
         known = np.where(_is_known(station.values, ceiling), station.values, np.float32("nan"))
         return replace(station, values=cv2.resize(known, station.colors.shape[1::-1]))
@@ -45,8 +48,8 @@ def steadied_depth(
         own = small(station)
         return station.values, scale, shift, replace(own, values=scale * own.values + shift)
 
-    scales = steady_scales(map(small, linked(maps, footage, rough_flow)), ceiling).tolist()
-    entries = (rescaled(station, *own) for station, own in zip(linked(maps, footage), scales, strict=True))
+    scales = steady_scales(map(small, stations()), ceiling).tolist()
+    entries = (rescaled(station, *own) for station, own in zip(stations(), scales, strict=True))
     for past, (values, scale, shift, center), future in windows(entries, RADIUS):
         others = list(neighbors([entry[-1] for entry in past], center, [entry[-1] for entry in future]))
         is_known = _is_known(values, ceiling)

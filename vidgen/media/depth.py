@@ -24,6 +24,11 @@ MapReader = Callable[[Path | np.ndarray], np.ndarray]
 
 GRAY, CARLA, CARLA_BGR = "gray", "carla", "carla bgr"
 COLOR_MAPS = {name: getattr(cv2, f"COLORMAP_{name.upper()}") for name in ("inferno", "magma", "plasma", "viridis", "turbo", "jet")}
+_SPECTRAL = np.frombuffer(bytes.fromhex("5e4fa2 3288bd 66c2a5 abdda4 e6f598 ffffbf fee08b fdae61 f46d43 d53e4f 9e0142"), np.uint8)
+"""ColorBrewer's, from blue to red, in which Depth Anything V2 and Marigold show depth. OpenCV lacks it."""
+COLOR_MAPS["spectral"] = np.dstack(
+    [np.interp(np.linspace(0, 10, 256), range(11), _SPECTRAL[channel::3])[:, None] for channel in (2, 1, 0)]
+).astype(np.uint8)
 _MAX_COLOR_SHARE = 0.02
 """Of the range of a gray map, by which compression makes its channels differ."""
 _MAX_COLOR_ERROR, _MIN_LEVELS = 8.0, 16

@@ -76,7 +76,9 @@ class Stored:
                 f"{paths.display(self.path)}: more than {_MAX_UNPACKED_BYTES >> 30} GiB would have to be read at once",
                 hint="save a contiguous array [T,H,W]",
             )
-        return np.frombuffer(file.read(num_bytes), self.dtype).reshape(shape).astype(self.dtype.newbyteorder("="))
+        if len(content := file.read(num_bytes)) < num_bytes:
+            raise EOFError("it is cut short")
+        return np.frombuffer(content, self.dtype).reshape(shape).astype(self.dtype.newbyteorder("="))
 
 
 @contextmanager

@@ -426,6 +426,8 @@ def check_companion(maps: FrameSource, other: FrameSource, role: str) -> None:
         InputError: the two differ in length, in the numbers of their files, or in orientation.
     """
     counts = maps.count(), other.count()
+    if counts[0] != counts[1] == maps.size[1] and any(map(label_arrays.is_array, maps.paths)):
+        raise InputError(f"{maps.name}: seems to be [H,W,T]; expected [T,H,W]", hint="save it with the frames as its first axis")
     if counts[0] != counts[1]:
         lacking = f"{abs(counts[0] - counts[1])} {'maps' if counts[0] < counts[1] else f'frames of the {role}'} are missing"
         raise InputError(

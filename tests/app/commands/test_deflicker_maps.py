@@ -201,6 +201,24 @@ def test_what_would_spoil_label_maps_is_refused(words, message, capsys):
     assert not list(Path().glob("*steady*"))
 
 
+@pytest.mark.parametrize(
+    ("save", "message"),
+    [
+        (lambda: each(".jpg", cv2.imwrite)(SPOILED), "add --kind depth or matte"),
+        (lambda: stack("maps.npy", np.save)(np.moveaxis(SPOILED, 0, 2)), "seems to be [H,W,T]"),
+    ],
+    ids=["lossy", "time last"],
+)
+def test_maps_that_would_be_misread_are_refused(save, message, capsys):
+    assert cli.main(["deflicker", save(), "--source", "footage"]) != 0
+    assert message in capsys.readouterr().err
+
+
+def test_depth_in_the_colors_of_depth_anything_is_read():
+    blue, yellow, red = (94, 79, 162), (255, 255, 191), (158, 1, 66)
+    assert depth.to_numbers(np.uint8([[blue, yellow, red]]), "spectral")[0] == pytest.approx([0, 127.5, 255], abs=0.5)
+
+
 def test_footage_and_flat_pictures_that_flicker_are_no_label_maps():
     assert not are_label_maps("footage")
     assert not are_label_maps(

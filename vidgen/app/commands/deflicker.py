@@ -52,7 +52,8 @@ class Deflicker(FootageTask, KindTask):
     def unused(self) -> Unused:
         """The rate of folders, and what belongs to the other kind of input."""
         yield from unused_rate(self.clip)
-        yield ("on pictures", ("source",)) if self.map_kind is None else ("on maps", ("color_drift", "allow_truncated"))
+        if self.kind is not None:
+            yield ("on pictures", ("source",)) if self.map_kind is None else ("on maps", ("color_drift", "allow_truncated"))
 
     def placed(self) -> Deflicker:
         """Set the default output. That of maps has their own format."""
@@ -101,6 +102,11 @@ class Deflicker(FootageTask, KindTask):
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Deflicker the clip."""
         kind = self.for_inputs().map_kind  # a batch may mix pictures and label maps
+        if kind is None and self.kind is None and self.source is not None:  # as pictures, their numbers would be spoiled
+            raise ConfigError(
+                f"{printable(self.clip)}: has footage as `source`, but is no lossless label map",
+                hint="add `kind` depth or matte; pictures need no `source`",
+            )
         return self._steady_pictures(claim) if kind is None else self._steady_maps(kind, claim)
 
     def _open_maps(self, kind: MapKind) -> tuple[Maps, FrameSource]:
@@ -125,7 +131,7 @@ class Deflicker(FootageTask, KindTask):
         started = time.monotonic()
         maps, footage = self._open_maps(kind)
         source = maps.source
-        values = progress.follow(steadied(maps, footage, self.strength), f"steadying {source.name}", source.count())
+        values = steadied(maps, footage, self.strength)
         write_maps(self.clip, maps, values, self.output, self.request(), claim)
         seconds = round(time.monotonic() - started, 1)
         return {"output": self.output, "kind": kind, "frames": source.count(), "size": list(source.size), "seconds": seconds}

@@ -14,6 +14,7 @@ from vidgen.errors import InputError
 from vidgen.media.frames import FrameSource
 from vidgen.media.imaging.areas import flat_share
 from vidgen.media.maps import DepthMaps, Maps, check_companion
+from vidgen.system import progress
 
 _MAX_IDS_IN_VIEW = 4096
 _MIN_FLAT_SHARE = 0.5
@@ -34,16 +35,18 @@ def steadied(maps: Maps, footage: FrameSource, strength: float = 1) -> Iterator[
     first = next(iter(maps))
     if maps.kind == "labels" and flat_share(first) < _MIN_FLAT_SHARE and len(np.unique(first)) > _MAX_IDS_IN_VIEW:
         raise InputError(f"{maps.source.name}: has thousands of values and no flat regions; expected label maps")
+    pixels = _Pixels(footage, f"steadying {maps.source.name}")
     if isinstance(maps, DepthMaps):
-        return steadied_depth(maps, _Pixels(footage), strength, ceiling=maps.ceiling)
-    return (steadied_labels if maps.kind == "labels" else steadied_mattes)(maps, _Pixels(footage), strength)
+        return steadied_depth(maps, pixels, strength, ceiling=maps.ceiling)
+    return (steadied_labels if maps.kind == "labels" else steadied_mattes)(maps, pixels, strength)
 
 
 @dataclass(frozen=True)
 class _Pixels:
-    """The pixels of a clip, as often as they are wanted."""
+    """The pixels of a clip, as often as they are wanted. Each pass shows its progress."""
 
     source: FrameSource
+    doing: str
 
     def __iter__(self) -> Iterator[np.ndarray]:
-        return (frame.pixels for frame in self.source)
+        return (frame.pixels for frame in progress.follow(self.source, self.doing, self.source.count()))

@@ -36,6 +36,7 @@ OPENERS = {
     "vidgen.training.data.shards": "tar files in a folder that durable publishes",
     "vidgen.media.sources": "a scratch copy of standard input",
     "vidgen.app.studio.archives": "an archive that goes to the browser as it is packed",
+    "vidgen.media.map_writing": "the entry of an .npz, whose bytes go to durable as they are packed",
 }
 FORBIDDEN_CALLS = {
     "eval",

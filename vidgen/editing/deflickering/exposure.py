@@ -139,7 +139,7 @@ def _tone_change(first: np.ndarray, second: np.ndarray, seen: np.ndarray) -> Ton
     Mean and deviation are matched, which is symmetric; a regression would flatten the image a little with every step.
     """
     unclipped = np.full(3, _CLIPPED), np.full(3, 255 - _CLIPPED)
-    used = seen & (cv2.inRange(first, *unclipped) & cv2.inRange(second, *unclipped) > 0)
+    used = seen & (cv2.inRange(first, *unclipped) > 0) & (cv2.inRange(second, *unclipped) > 0)
     if used.mean() < _LEAST_FOLLOWED / 2:
         return np.ones(3), np.zeros(3)
     tone = _matched(first, second, used)

@@ -196,7 +196,8 @@ def _weights(
         mismatch = blurred(shrunk(levels, now.small.shape[:2]), _MISMATCH_PIXELS * len(now.small) / len(levels)) / 3
         tracked = mismatch[::3, ::3][motion.confidence[::3, ::3] > _MIN_CONFIDENCE]
         usual = float(np.median(tracked)) if tracked.size else 0.0
-        tolerance, confidence = np.float32(max(_MIN_TOLERANCE_LEVELS, _TOLERANCE * usual)), motion.confidence
+        tolerance: float | np.ndarray = max(_MIN_TOLERANCE_LEVELS, _TOLERANCE * usual)
+        confidence = motion.confidence
         if boiling_levels is not None:
             tolerance = np.maximum(tolerance, _BOILING_TOLERANCE * boiling_levels)
             confidence = confidence ** (1 / (1 + _BOILING_LENIENCE * _boiling_share(boiling_levels)))

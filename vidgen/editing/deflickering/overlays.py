@@ -42,7 +42,8 @@ class _Pending:
             restored.put(places, np.maximum(restored.take(places), shares))
         places = np.flatnonzero(restored > 0)
         result, shares = self.after.copy(), restored.take(places)
-        result.reshape(-1, 1, 3)[places] = cv2.blendLinear(*self.at(places), shares[:, None], 1 - shares[:, None])
+        before, after = self.at(places)
+        result.reshape(-1, 1, 3)[places] = cv2.blendLinear(before, after, shares[:, None], 1 - shares[:, None])
         return result
 
 

@@ -61,10 +61,10 @@ class FootageTask(Consent, Cut, ClipTask):
 
 
 def suffix_in_batch(clip: str, open_clip: Callable[[str], FrameSource], request: Request) -> str | None:
-    """The format for one of several clips. An .mp4 or a photo is not opened, so that a long list starts at once."""
+    """The format for one of several clips. A photo that PNG holds in any case is not opened, so a long list starts at once."""
     from vidgen.media.planning import default_suffix
 
-    if clip.lower().endswith(".mp4") or Path(clip).suffix.lower() in file_types.IMAGES:
+    if (suffix := Path(clip).suffix.lower()) in file_types.IMAGES and suffix not in (".tif", ".tiff"):
         return None
     try:
         return default_suffix(open_clip(clip), replace(request, allow_loss=True))

@@ -80,3 +80,11 @@ def test_label_maps_that_cover_half_of_the_video_are_refused(tmp_path: Path) -> 
     with pytest.raises(InputError, match="maps: has fewer frames than the video"):
         test_findings.inspect(frames, **options)
     assert test_findings.inspect(frames, allow_trim=True, **options).provenance.num_frames == 4
+
+
+def test_short_label_maps_are_refused_before_a_frame_is_measured(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    frames = test_findings.pan(4)
+    maps = save(tmp_path / "maps", list(np.full_like(frames[:3], 7)))
+    monkeypatch.delattr("vidgen.evaluation.maps.LabelMaps.step")
+    with pytest.raises(InputError, match="maps: has fewer frames than the video"):
+        evaluate(save(tmp_path / "video", list(frames)), label_maps=maps, labels="cityscapes", fast=True, cache=None)

@@ -205,6 +205,12 @@ class Inputs:
         self._output = chain(beginning, frames)
         return find_letterbox(beginning)
 
+    @property
+    def total_frames(self) -> int | None:
+        """How many frames the video under test has; None if it is resampled, or only reading tells."""
+        stream = self._streams["output"]
+        return stream.count() if self._fps is None and isinstance(stream, VideoSource | ImageSource) else None
+
     def in_step(self, stream: Iterable[Any]) -> Iterator[Any]:
         """The frames of a stream at the rate of these inputs."""
         return resampled(stream, self._fps, self._assumed_rate)

@@ -58,6 +58,8 @@ class LabelMaps:
             return None  # the source only looked like label maps
         if name is None:
             return None
+        if source.count() < (inputs.total_frames or 0):
+            _refuse_length(source.name, "fewer", allow_trim=options.allow_trim)
         return LabelMaps(source.name, inputs.in_step(source), labels.find(name), allow_trim=options.allow_trim)
 
     def step(self, output: Inspector, *, with_flow: bool) -> Expected:
@@ -120,6 +122,8 @@ class InstanceMaps:
             source = open_source(where, kind="labels", allow_truncated=options.allow_truncated)
         else:
             source = options.arrays.open(where, "the instance maps", are_labels=True)
+        if (total := inputs.total_frames) is not None and total != source.count():
+            _refuse_length(source.name, "fewer" if source.count() < total else "more", allow_trim=options.allow_trim)
         self._name = source.name
         self._frames = inputs.in_step(source)
 

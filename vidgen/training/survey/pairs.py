@@ -213,11 +213,26 @@ def pair_in_shots(root: Path, shots: Sequence[str], directions: Sequence[Directi
     """Try some directions between the sides inside each of some folders."""
     used = [shot for shot in shots if "eval" not in words_of(shot)] or list(shots)
     folder = used[0] if len(used) == 1 else "*"
-    in_shots = [each._replace(source=f"{folder}/{each.source}", target=f"{folder}/{each.target}") for each in directions]
-    layout = first_pair(root, in_shots)[0]
+    likely = (each for each in directions[:_MOST_TRIED] if not _has_rivals(each, directions) or _is_usual_pair(root, used, each))
+    layout = first_pair(root, [_within(folder, each) for each in likely])[0]
     if layout is None:
         return None
     return _of_shots_only(layout, used) if len(used) > 1 else replace(layout, notes=(*layout.notes, *_left_out(root, shots, used)))
+
+
+def _within(folder: str, direction: Direction) -> Direction:
+    return direction._replace(source=f"{folder}/{direction.source}", target=f"{folder}/{direction.target}")
+
+
+def _has_rivals(direction: Direction, directions: Sequence[Direction]) -> bool:
+    """Whether only the alphabet chooses one of its sides, as for `input` among the results of several methods."""
+    return not direction.is_named_twice and sum(other.words == direction.words for other in directions) > 1
+
+
+def _is_usual_pair(root: Path, shots: Sequence[str], direction: Direction) -> bool:
+    """Whether two sides show the same scene in most shots."""
+    compared = spread_over(shots, 2 * _MOST_TRIED)
+    return 2 * sum(Candidate.at(root, _within(shot, direction)).is_one_scene is False for shot in compared) < len(compared)
 
 
 def _have_equal_lengths(root: Path, videos: Sequence[str]) -> bool:

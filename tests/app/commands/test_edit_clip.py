@@ -161,7 +161,11 @@ def test_blocks_are_flat_and_follow_a_moved_object():
 
 def test_frames_that_stay_uncovered_are_named(caplog):
     write("gaps.mkv", LABELS * np.array([1, 1, 0, 0, 0, 0], np.uint8)[:, None, None], kind="labels")
-    vidgen.edit("clip.mkv", "out/", labels="gaps.mkv", blur="1")
+    vidgen.edit("clip.mkv", "followed/", labels="gaps.mkv", blur="1")
+    assert "nothing is blurred" not in caplog.text
+    assert (read("followed") != FRAMES).any(axis=3)[LABELS > 0].mean() > 0.95
+    write("gone.mkv", [*FRAMES[:2], *EMPTY[2:]])
+    vidgen.edit("gone.mkv", "out/", labels="gaps.mkv", blur="1")
     assert "nothing is blurred or pixelated in frames 2-5, where" in caplog.text
 
 

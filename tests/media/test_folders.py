@@ -125,3 +125,13 @@ def test_label_maps_stand_for_their_clips_where_label_maps_are_read() -> None:
     assert [Path(find_sources(task)[0].where).name for task in tasks] == ["a.labels.mkv", "a.mp4", "a.mp4"]
     sources = Companion("footage", several=True, option="source")
     assert Path(sources.of(Path("results/a.labels.mp4"))) == Path("footage/a.labels.mkv")
+
+
+def test_two_copies_of_a_sequence_are_not_interleaved() -> None:
+    Path("footage").mkdir()
+    for index, frame in enumerate(smooth_frames(3, 16, 16)):
+        images.write_png(Path(f"footage/{index:04}.png"), frame)
+        Path(f"footage/{index:04}.jpg").write_bytes(images.encode_jpeg(frame, 90))
+    with pytest.raises(InputError, match="holds its frames twice") as caught:
+        open_source("footage")
+    assert open_source(shlex.split(caught.value.hint)[-1]).count() == 3

@@ -104,7 +104,7 @@ def test_images_that_lie_there_in_two_formats_are_no_masks(tmp_path: Path) -> No
     fill(tmp_path, "{}.jpg", "unused/{}.png")
     for path in tmp_path.glob("*.jpg"):
         Image.open(path).save(path.with_suffix(".png"))
-    assert len(open_source(tmp_path).paths) == 6
+    assert len(of_kind(sorted(tmp_path.glob("*.*")), "pictures")) == 6
 
 
 def test_label_maps_may_be_gifs(tmp_path: Path) -> None:

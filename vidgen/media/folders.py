@@ -12,6 +12,7 @@ from __future__ import annotations
 import logging
 import re
 from collections.abc import Iterable, Sequence
+from itertools import pairwise
 from pathlib import Path
 from typing import NamedTuple
 
@@ -119,6 +120,24 @@ def _media_in(folder: Path, entries: Sequence[Path]) -> Media:
             hint=f"choose one, as in {choices}",
         )
     return media
+
+
+def check_one_format(frames: Sequence[Path]) -> None:
+    """Check that some frames are not two copies of a sequence, such as a render and its proxy, which would be interleaved.
+
+    Raises:
+        InputError: most of them have a twin in another format.
+    """
+    if len({file.suffix for file in frames}) < 2:
+        return
+    twins = [pair for pair in pairwise(frames) if pair[0].with_suffix("") == pair[1].with_suffix("") and _is_numbered(pair[0])]
+    if len(twins) > max(1, len(frames) / 4):
+        first, second = twins[0]
+        choices = " or ".join(paths.display(quoted(paths.glob_in(first.parent, f"*{file.suffix}"))) for file in twins[0])
+        raise InputError(
+            f"{paths.display(first.parent)}: holds its frames twice, as in {paths.display(f'{first.name} and {second.name}')}",
+            hint=f"choose one sequence, as in {choices}",
+        )
 
 
 def clips_in(folder: Path, *, nested: bool = True) -> list[Path]:

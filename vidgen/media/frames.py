@@ -122,7 +122,9 @@ def open_source(
     if files is None and kind == "labels" and images.is_still(path) and not images.is_animation(path):
         files = [path]
     if files is not None:
-        return ImageSource(paths.display(location), masks_beside.of_kind(files, kind), kind, cut, frame_rate)
+        files = masks_beside.of_kind(files, kind)
+        folders.check_one_format(files)
+        return ImageSource(paths.display(location), files, kind, cut, frame_rate)
     if not os.path.lexists(path) and paths.is_glob(location):
         path = _single_match(location)
     _check_kind(path)

@@ -132,6 +132,18 @@ def test_a_run_learns_from_corrected_pairs_and_resumes_with_them():
 
 
 @pytest.mark.long
+def test_another_model_learns_from_corrected_pairs_too():
+    frames = panning(16)
+    write_layout(Path("data"), {"input/{}.png": frames[:13], "target/{}.png": graded(frames[3:])})
+    data = "{root: data, target: target, width: 64, height: 32, condition: {pictures: [input]}}"
+    model = "{kind: pix2pix, generator: {network: compact}, discriminator: null, losses: {gan_weight: 0}}"
+    Path("own.yaml").write_text(f"model: {model}\ndata: {data}\ntrain: {{sample_every_steps: 0}}\n")
+    vidgen.train("own.yaml", "run", steps=1)
+    ((part,),) = load_run_config(Path("run/config.yaml"), []).data.alignment.values()
+    assert part.offset == -3
+
+
+@pytest.mark.long
 def test_the_change_is_measured_on_the_corrected_pairs():
     small = panning(12)
     write_layout(Path("data"), {"input/{}.png": small[:9], "target/{}.png": small[3:].repeat(2, axis=1).repeat(2, axis=2)})

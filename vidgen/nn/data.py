@@ -23,6 +23,7 @@ from vidgen.training.data.sequences import find_sequences
 from vidgen.training.data.settings import DataSettings
 from vidgen.training.survey import find_split
 from vidgen.training.survey.doubts import refuse_faults
+from vidgen.training.survey.pair_checks import check_pairs
 
 log = logging.getLogger(__name__)
 
@@ -47,6 +48,7 @@ class ClipDataset(Dataset[dict[str, Tensor]]):
         fit: if `size` has another aspect than the frames, crop uses their middle, and stretch distorts them.
         flow: the engine that estimates the flow of the target, or None for no flow.
         cache_mb: the memory that each worker uses for decoded frames and their flow.
+        is_checked: compare the sides of paired video as training does: correct offsets and shifts, and refuse unrelated pairs.
 
     Attributes:
         table: the classes of the label maps, or None.
@@ -69,12 +71,13 @@ class ClipDataset(Dataset[dict[str, Tensor]]):
         fit: Literal["crop", "stretch"] = "crop",
         flow: str | None = "dis",
         cache_mb: int = 256,
+        is_checked: bool = True,
     ) -> None:
         if min(num_frames, stride) < 1:
             raise ConfigError(f"`num_frames` and stride must be at least 1, got {num_frames} and {stride}")
         self.num_frames = num_frames
         path = Path(root).expanduser().absolute()
-        self._settings = _settings(path, split, size, fit, cache_mb)
+        self._settings = _settings(path, split, size, fit, cache_mb, is_checked=is_checked)
         self._flow = flow
         self._clips_of_process: dict[tuple[int, bool], Clips] = {}
 
@@ -133,7 +136,7 @@ def _targets_alone(settings: DataSettings) -> DataSettings:
     return settings.model_copy(update={"condition": ConditionSettings(), "upscale": 1, **sides})
 
 
-def _settings(root: Path, split: str, size: tuple[int, int] | None, fit: str, cache_mb: int) -> DataSettings:
+def _settings(root: Path, split: str, size: tuple[int, int] | None, fit: str, cache_mb: int, *, is_checked: bool) -> DataSettings:
     layout = find_split(root, split)
     for doubt in refuse_faults(filter(None, (*layout.doubts, layout.direction_doubt))):
         log.warning("%s", doubt)
@@ -141,4 +144,12 @@ def _settings(root: Path, split: str, size: tuple[int, int] | None, fit: str, ca
     values |= {"fit": fit, "cache_mb": cache_mb}
     if size is not None:
         values["height"], values["width"] = size
-    return config.from_data(values, DataSettings, "ClipDataset")
+    settings = config.from_data(values, DataSettings, "ClipDataset")
+    if layout.source is None or not is_checked:
+        return settings
+    pairs = settings.model_copy(update={"condition": ConditionSettings(pictures=(layout.source,))})
+    found = check_pairs(find_sequences(pairs), may_differ=True)
+    hint = "make the two sides match, or pass is_checked=False if they do belong together"
+    for doubt in refuse_faults(replace(doubt, hint=hint) if doubt.hint else doubt for doubt in found.doubts):
+        log.warning("%s", doubt)
+    return settings.model_copy(update={"alignment": found.alignment})

@@ -41,7 +41,7 @@ from vidgen.training.resuming import check_same_classes
 from vidgen.training.run import Folder
 from vidgen.training.settings import FlowSettings, RunSettings
 from vidgen.training.survey.doubts import refuse_faults
-from vidgen.training.survey.pair_checks import Alignment, PairCheck, check_pairs
+from vidgen.training.survey.pair_checks import Alignment, PairCheck, check_pairs, has_checked_pairs
 from vidgen.training.timing import Pace, TimeLimit, measure
 from vidgen.types import Stage
 
@@ -126,9 +126,9 @@ def prepare(planned: Plan, folder: Folder, runtime: Runtime, *, dry_run: bool, r
     parallel.check_share(planned.settings.train.batch_size, planned.settings.train.micro_batch_size, parallel.world_size())
     refuse_faults(planned.faults)
     with preflight.reporting_all(planned.settings):
-        is_aligned_anew = planned.is_new and checks_pairs(planned.settings)
+        is_aligned_anew = planned.is_new and has_checked_pairs(planned.settings.data)
         settings, sequences, table = _open_data(planned.settings.with_data(alignment={}) if is_aligned_anew else planned.settings)
-        found = check_pairs(sequences) if is_aligned_anew else PairCheck((), {})
+        found = check_pairs(sequences, may_differ=settings.data.paired_video is None) if is_aligned_anew else PairCheck((), {})
         doubts = tuple(refuse_faults(found.doubts))
         if found.alignment:
             planned = replan(found.alignment)

@@ -101,9 +101,31 @@ def test_a_mostly_blank_clip_is_doubted_only_if_the_other_clips_share_edges(capl
     inputs = [*map(gray, scenes[:3]), poses(3)]
     (doubt,) = reports([clip(*pair, str(index)) for index, pair in enumerate(zip(inputs, scenes, strict=True))])
     assert "in/3 and out/3" in doubt
-    with caplog.at_level("INFO"):
+    with caplog.at_level("WARNING"):
         assert reports([clip(poses(3), scene) for scene in scenes]) == []
-    assert "too few edges to check" in caplog.text
+    assert "too few edges to tell" in caplog.text
+
+
+def sky(seed):
+    """Footage in which one level covers nearly everything."""
+    frames = np.full((3, 128, 192, 3), 100, np.uint8) + (np.indices((128, 192)).sum(axis=0) // 2 % 2).astype(np.uint8)[..., None]
+    frames[:, 100:, 40 * seed : 40 * seed + 96] = panning(3, seed=seed)[:, :28, :96]
+    return frames
+
+
+def test_blank_footage_must_share_edges_with_its_target():
+    assert reports([clip(sky(0), graded(sky(0)))]) == []
+    assert [doubt.kind for doubt in check_pairs([clip(sky(0), sky(2))]).doubts] == ["fault"]
+
+
+def test_a_model_for_unlike_sides_refuses_only_unrelated_footage():
+    def kinds(inputs, targets):
+        return [doubt.kind for doubt in check_pairs([clip(inputs, targets)], may_differ=True).doubts]
+
+    other = panning(8, seed=3)
+    assert kinds(other // 128 * 200, COLOR[:8]) == kinds(COLOR[:8], COLOR[:8]) == []
+    shading = np.arange(96, dtype=np.uint8)[:, None]
+    assert kinds(COLOR[:8] // 2 + shading, other // 2 + shading) == ["fault"]
 
 
 def test_frames_before_a_gap_are_not_blamed_in_a_fast_pan_over_a_repetitive_texture():

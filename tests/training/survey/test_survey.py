@@ -349,3 +349,20 @@ def test_patterns_name_the_sides(pattern):
     assert num_frames(survey(ROOT / pattern.format("comp"))) == 8
     with pytest.raises(InputError, match="match"):
         survey(ROOT / pattern.format("plate"), ROOT / pattern.format("typo"))
+
+
+def test_an_input_among_several_unrelated_videos_is_no_pair():
+    names = [f"{shot}/{name}.mkv" for shot in ("birds", "fish", "sky") for name in ("input", "first", "second")]
+    files = {name: panning(8, seed=seed) for seed, name in enumerate(names)}
+    found = surveyed(files | {"sky/first.mkv": gray(files["sky/input.mkv"])})
+    assert (found.is_paired, len(found.sequences)) == (False, 9)
+
+
+@pytest.mark.long
+def test_a_data_set_for_pytorch_corrects_an_offset():
+    frames = panning(23)
+    write_layout(ROOT, {"input.mkv": frames[3:], "target.mkv": 255 - frames[:20]})
+    item = ClipDataset(ROOT, flow=None)[2]
+    assert (item["frames"] + item["target"]).abs().max() < 0.02
+    item = ClipDataset(ROOT, flow=None, is_checked=False)[2]
+    assert (item["frames"] + item["target"]).abs().max() > 0.2

@@ -129,8 +129,10 @@ class DataSettings(Settings):
     image by default) is the other half."""
     paired_video: PairedVideoSettings | None = None
     """Train on crops at the full size, and take the optical flow from the input."""
+    is_checked: bool = True
+    """If the one input is an image: align the pairs before a new run, and refuse those that are unrelated."""
     alignment: Mapping[str, tuple[AlignedPart, ...]] = Field(default_factory=dict)
-    """For paired video: the parts to use of each misaligned sequence, by its name. The check of a new run measures them."""
+    """The parts to use of each misaligned sequence, by its name. The check of a new run measures them."""
     upscale: Annotated[int, Field(ge=1, le=MAX_UPSCALE)] = 1
     """For paired video: how many times as wide and high the targets are as their inputs. Sizes and crops are those of inputs."""
     reduces_inputs: bool = False

@@ -13,6 +13,7 @@ import numpy as np
 
 from vidgen.errors import InputError
 from vidgen.media import paths
+from vidgen.media.imaging.label_maps import is_shaded
 from vidgen.media.imaging.motion import reduced
 from vidgen.media.imaging.pixels import as_levels
 from vidgen.media.imaging.registration import Displacement
@@ -20,7 +21,7 @@ from vidgen.media.sampling import spread_over
 from vidgen.system import progress
 from vidgen.training.data.deep_pairs import in_working_space
 from vidgen.training.data.sequences import Sequence as Clip
-from vidgen.training.data.settings import AlignedPart
+from vidgen.training.data.settings import AlignedPart, DataSettings
 from vidgen.training.survey.alignment import LEAST_MOVE_PIXELS, STRONG_FIT, WINDOW_FRAMES, Misalignment, find_misalignment, input_of
 from vidgen.training.survey.corrections import Correction, corrected
 from vidgen.training.survey.doubts import Doubt
@@ -41,7 +42,7 @@ _MOST_LEFT_OUT = 0.05
 """Up to this share, unrelated pairs are accidents, such as a flash or a slate, and are left out. More mean a mix-up."""
 _MOST_CORRECTED = 2000
 """Their alignment must fit into a configuration file."""
-_UNCHECKED = "if the two sides do belong together, as a drawing and its photo may, add `set` data.paired_video.is_checked=false"
+_UNCHECKED = "if the two sides do belong together, as a drawing and its photo may, add `set` data.is_checked=false"
 _NUM_SAMPLES = 5
 _SAME_RATE = 0.01
 _THUMBNAIL_ROWS = 360
@@ -73,11 +74,19 @@ class _Finding:
     correction: Correction | None
 
 
-def check_pairs(clips: Sequence[Clip], *, is_thorough: bool = False) -> PairCheck:
+def has_checked_pairs(data: DataSettings) -> bool:
+    """Whether some data are pairs of images that `check_pairs` is to compare. Stored flow would not follow a correction."""
+    is_wanted = data.is_checked and (data.paired_video is None or data.paired_video.is_checked)
+    return is_wanted and data.condition.is_one_image and not (data.unpaired or data.sources or data.flow)
+
+
+def check_pairs(clips: Sequence[Clip], *, is_thorough: bool = False, may_differ: bool = False) -> PairCheck:
     """Compare the two sides of clips that have one input.
 
     Args:
         is_thorough: compare every pair, however many there are. By default, long footage is sampled in every clip.
+        may_differ: the model also learns between sides that share few edges, such as a map and its aerial photo. Such pairs are
+            corrected where that is certain, and never refused.
 
     Raises:
         InputError: the inputs equal their targets, or a frame cannot be read.
@@ -85,21 +94,24 @@ def check_pairs(clips: Sequence[Clip], *, is_thorough: bool = False) -> PairChec
     is_upscaled, clips = clips[0].upscale > 1, [clip.at_input_size() for clip in clips]
     places = [(clip, index) for clip in clips for index in spread_over(range(clip.num_frames), _NUM_SAMPLES)]
     samples = spread_over(places, _NUM_SAMPLES)
-    if not is_upscaled and all(np.array_equal(*_pair(*sample)) for sample in samples) and all(map(_is_unchanged, clips)):
+    pairs = [_pair(*sample) for sample in samples]
+    if not (is_upscaled or may_differ) and all(itertools.starmap(np.array_equal, pairs)) and all(map(_is_unchanged, clips)):
         raise InputError(f"{input_of(clips[0]).name}: has the same pixels as {clips[0].target.name}, so there is nothing to learn")
 
-    usual_fit = np.median([_fit(*_pair(*sample)) for sample in samples])
-    search = functools.partial(_findings, clips, needs_common_edges=bool(usual_fit >= STRONG_FIT))
+    usual_fit = float(np.median(list(itertools.starmap(_fit, pairs))))
+    are_filmed = all(map(is_shaded, itertools.chain(*pairs)))  # a night or a sky may be blank, but is no drawing
+    is_lenient = may_differ and usual_fit < STRONG_FIT and not (are_filmed and usual_fit < LEAST_FIT)
+    search = functools.partial(_findings, clips, needs_common_edges=usual_fit >= STRONG_FIT or are_filmed, is_lenient=is_lenient)
     findings, faulty = search(is_thorough=is_thorough)
     are_sampled_stills = not is_thorough and sum(clip.num_frames for clip in clips) == len(clips) > _MOST_REGISTERED
-    if findings and not faulty and are_sampled_stills:  # each needs its own correction
+    if findings and not (faulty or is_lenient) and are_sampled_stills:  # each needs its own correction
         findings, faulty = search(is_thorough=True)
-    if usual_fit < LEAST_FIT and not findings:
-        log.info("the two sides share too few edges to check their alignment; 'vidgen data preview' shows them side by side")
 
     doubts = list(_faults(faulty) if faulty else _corrections(findings))
+    if usual_fit < LEAST_FIT and not (findings or may_differ):
+        log.warning("the two sides share too few edges to tell whether they match; check them with 'vidgen data preview'")
     doubts += _differing_rates(clips)
-    if all(_only_loses_color(*_pair(*sample)) for sample in samples):
+    if all(itertools.starmap(_only_loses_color, pairs)):
         doubts.append(Doubt("note", "the input has colors, but the target is gray; are they swapped?"))
     return PairCheck(tuple(doubts), {each.clip.name: each.correction.parts for each in findings if each.correction})
 
@@ -160,7 +172,9 @@ def _differing_rates(clips: Sequence[Clip]) -> Iterator[Doubt]:
             return
 
 
-def _findings(clips: Sequence[Clip], *, is_thorough: bool, needs_common_edges: bool) -> tuple[list[_Finding], list[_Finding]]:
+def _findings(
+    clips: Sequence[Clip], *, is_thorough: bool, needs_common_edges: bool, is_lenient: bool
+) -> tuple[list[_Finding], list[_Finding]]:
     """Return the misaligned clips, and those of them that are faults. Sampling limits the time, unless it is to be thorough."""
     num_pairs = sum(clip.num_frames for clip in clips)
     num_pixels = sum(clip.num_frames * math.prod(clip.target.size) for clip in clips)
@@ -191,7 +205,10 @@ def _findings(clips: Sequence[Clip], *, is_thorough: bool, needs_common_edges: b
 
         for number, clip in enumerate(clips):
             if (first := find(clip, in_each if number in registered else 0)) is not None:
-                findings.append(_Finding(clip, first, corrected(clip, first, lambda part: find(part, _REGISTERED_IN_CLIP))))
+                correction = corrected(clip, first, lambda part: find(part, _REGISTERED_IN_CLIP))
+                if is_lenient and (correction is None or correction.num_unrelated):
+                    continue
+                findings.append(_Finding(clip, first, correction))
                 if len(_faulty(findings, most_left_out)) >= _MOST_DESCRIBED:
                     break
     return findings, _faulty(findings, most_left_out)

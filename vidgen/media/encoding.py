@@ -34,7 +34,7 @@ _MATROSKA_OPTIONS = {"avoid_negative_ts": "disabled"}
 _MUXER_OPTIONS = {"mp4": _MP4_OPTIONS, "mov": _MP4_OPTIONS, "matroska": _MATROSKA_OPTIONS, "webm": _MATROSKA_OPTIONS}
 _FIELD_ORDERS = {"tff": 4, "bff": 5}
 """AV_FIELD_TB and AV_FIELD_BT, which FFmpeg's own program states for interleaved fields."""
-_MOST_HELD_PIXELS, _NUM_REFERENCES, _LEAST_USUAL_LOOK_AHEAD = 100_000_000, 3, 10
+_MOST_HELD_PIXELS, _NUM_REFERENCES, _LEAST_USUAL_LOOK_AHEAD = 64_000_000, 3, 10
 _LEAST_HEVC_SIDE = 64
 """Pixels of one coding tree unit; x265 refuses some smaller frames."""
 

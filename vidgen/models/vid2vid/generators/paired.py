@@ -335,10 +335,11 @@ class PairedModel(Vid2Vid):
 
     def _draw_tiled(self, inputs: FrameInputs) -> Drawing | None:
         """Draw a large frame of an upscaler, with its parts at the input's size. Return None for any other."""
+        if self.upscale == 1 or not is_plain_inference():
+            return None
         height, width = inputs.now["frames"].shape[-2:]
-        most = _TILE[0] // self.upscale, _TILE[1] // self.upscale
-        windows = tiles.split((height, width), most, _CELL_PIXELS)
-        if self.upscale == 1 or len(windows) == 1 or not is_plain_inference():
+        windows = tiles.split((height, width), (_TILE[0] // self.upscale, _TILE[1] // self.upscale), _CELL_PIXELS)
+        if len(windows) == 1:
             return None
         frame = TiledFrame(self.network, inputs, self.size_multiple)
         parts = tiles.joined(partial(self._draw_tile, frame), windows)

@@ -95,7 +95,9 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         bottom: NonNegativeInt,
     ) -> Response:
         """A box of a frame with some room around it, as the `crops` of a finding name it."""
-        crop = cut_out(clip(name, video).frame(frame), Crop(frame=frame, time=0.0, box=[left, top, right, bottom]))
+        opened = clip(name, video)
+        pixels = as_displayed(opened.frame(frame), opened.pixel_aspect, side=None)
+        crop = cut_out(pixels, Crop(frame=frame, time=0.0, box=[left, top, right, bottom]), opened.pixel_aspect)
         return Response(encode_jpeg(crop, JPEG_QUALITY), media_type="image/jpeg")
 
     @app.get("/api/projects/{name}/checks/{video}/frame")

@@ -425,9 +425,10 @@ def reduced(pixels: np.ndarray, side: int = MAX_CANVAS_SIDE) -> np.ndarray:
     return conditions.resize_image(pixels, canvas_size((pixels.shape[0], pixels.shape[1]), side))
 
 
-def as_displayed(pixels: np.ndarray, pixel_aspect: Fraction, side: int = MAX_CANVAS_SIDE) -> np.ndarray:
+def as_displayed(pixels: np.ndarray, pixel_aspect: Fraction, side: int | None = MAX_CANVAS_SIDE) -> np.ndarray:
     """A frame, uint8 [H,W,3], with square pixels and no side longer than `side`."""
-    return conditions.resize_image(pixels, canvas_size((pixels.shape[0], round(pixels.shape[1] * pixel_aspect)), side))
+    size = pixels.shape[0], round(pixels.shape[1] * pixel_aspect)
+    return conditions.resize_image(pixels, size if side is None else canvas_size(size, side))
 
 
 class Projects:

@@ -89,7 +89,7 @@ def test_a_part_that_is_painted_nearer_moves_as_near_things_do(user, tmp_path, m
     rows = np.linspace(0, 1, 160, dtype=np.float32)[:, None] * np.ones(240, np.float32)
     monkeypatch.setattr(PhotoContents, "regions", np.zeros(rows.shape, np.uint8))
     monkeypatch.setattr(PhotoContents, "disparity", 0.4 * rows)
-    monkeypatch.setattr(PhotoContents, "probability", lambda _, *names: np.float32(rows > -1) * ("sky" not in names))
+    monkeypatch.setattr("vidgen.animation.cinemagraph.steering._sky_and_ground", lambda _: [rows < 0, rows >= 0])
     images.write_png(
         tmp_path / "photo.png", cv2.resize(np.random.default_rng(0).integers(0, 255, (40, 60, 3), np.uint8), (240, 160))
     )

@@ -138,6 +138,17 @@ def test_videos_of_one_name_stay_apart_and_within_their_project(client: Client, 
     assert len(list((folder / project["id"] / "videos").iterdir())) == 2
 
 
+def test_several_videos_are_told_apart_by_kind_and_a_copy_with_sound_counts_once(client: Client) -> None:
+    filmed = write_clip(Path("filmed.mp4"), smooth_frames(6, *SIZE))
+    write_maps(Path("ids.mkv"), [labels(time) for time in range(6)])
+    gray = write_clip(Path("gray.mp4"), [frame[..., [0, 0, 0]] for frame in smooth_frames(6, *SIZE)])
+    project = dropped(client, {"a.mp4": filmed, "a-audio.mp4": filmed, "b.mkv": Path("ids.mkv"), "c.mp4": gray})
+    assert (project["name"], [reel["has_maps"] for reel in project["reels"]]) == ("a, b, c", [False, True, False])
+    reels = client.get(f"/{project['id']}/checks").json["reels"]
+    assert [(reel["kind"], reel["lacks"]) for reel in reels.values()] == [("pictures", None), ("labels", None), (None, "kind")]
+    assert "choose whether" in client.send("POST", f"/{project['id']}/checks", {"videos": ["video-3"]}).json["error"]
+
+
 def test_wrong_drops_are_refused_and_leave_nothing(client: Client, tmp_path: Path) -> None:
     clip = write_clip(tmp_path / "clip.mkv", smooth_frames(2))
     small, large = (images.encode_png(smooth_frames(1, side, side)[0]) for side in (32, 48))

@@ -14,7 +14,7 @@ from vidgen.app.commands.export import export
 from vidgen.errors import ConfigError
 from vidgen.media.frames import open_source
 from vidgen.media.images import read_size
-from vidgen.models.vid2vid.generators import paired
+from vidgen.models.vid2vid.generators import paired_network
 from vidgen.training import comparison
 
 pytestmark = pytest.mark.long
@@ -60,7 +60,7 @@ def test_the_past_removes_noise_and_leaves_no_ghost_after_a_cut(result):
 def test_a_stored_model_keeps_the_flow_network_that_it_began_with(result, monkeypatch):
     noisy = darkened(CLEAN[:2])
     before = list(vidgen.load(result["run"]).translate(noisy))
-    monkeypatch.setattr(paired, "load_network", lambda path: paired.FlowNetwork())
+    monkeypatch.setattr(paired_network, "load_network", lambda path: paired_network.FlowNetwork())
     assert np.array_equal(list(vidgen.load(result["run"]).translate(noisy)), before)
 
 

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable
-from typing import TYPE_CHECKING
 
 import torch
 from torch import Tensor
@@ -15,14 +14,10 @@ from torch.nn import functional as F
 
 from vidgen.models.networks.tiles import Window
 from vidgen.models.networks.warps import warp_part
+from vidgen.models.vid2vid.generators.paired_network import CELL_PIXELS, PairedNetwork
 from vidgen.models.vid2vid.recurrence import Composition, Drawing, FrameInputs, compose
 
-if TYPE_CHECKING:
-    from vidgen.models.vid2vid.generators.paired import PairedNetwork
-
 _BICUBIC_REACH = 2
-_GRID = 4
-"""Windows begin at multiples of this, so that the cells of the gate lie where they do in the whole frame."""
 
 Reader = Callable[[Window], Tensor]
 """Gives images [N,C,h,w] for a window in the pixels of the result."""
@@ -46,8 +41,8 @@ class TiledFrame:
             self._flow_rows = F.interpolate(flow, (flow.shape[2], self._result_size[1]), mode="bilinear")
 
     def around(self, window: Window, margin: int) -> Window:
-        """Return a window that is larger by at least a margin."""
-        return window.grown(margin, self._size, _GRID)
+        """Return a window that is larger by at least a margin, and whose cells lie where they do in the whole frame."""
+        return window.grown(margin, self._size, CELL_PIXELS)
 
     def composed(self, window: Window, previous: Reader) -> Composition:
         """Draw a window, and blend it with the previous frame."""

@@ -238,6 +238,13 @@ class Translate(Conditioning, Styles, Consent, Cut, Compute, ClipTask):
 
         return self.photos and not stays_clear(self)
 
+    def check_skipped(self, tasks: Iterable[Translate]) -> None:
+        """No photo in another weather stays in a data set."""
+        if self.photos:
+            from vidgen.app.commands.translate_photos import check_weathers
+
+            check_weathers(self, tasks)
+
     def reads_label_maps(self) -> bool:
         """Whether the model does."""
         from vidgen.app.commands.inputs import has_label_table

@@ -410,6 +410,9 @@ class ClipTask(Batch):
         """Whether an output that is a mere copy of the clip counts as missing, even with `skip_existing`."""
         return False
 
+    def check_skipped(self, tasks: Iterable[Any]) -> None:
+        """Refuse to keep the existing outputs of some tasks, which `skip_existing` passes over, if they would spoil the whole."""
+
     def clips_at(self, where: str) -> list[Path] | None:
         """List the clips that an input names, if the task reads other files than footage."""
         return None

@@ -135,6 +135,16 @@ def test_only_photos_that_were_changed_are_counted_and_recorded(capsys):
 
 
 @pytest.mark.long
+def test_skipping_passes_no_photo_off_as_another_weather(capsys):
+    assert translate("set --photos --weather fog -o out") == 0
+    record = Path("out.json").read_bytes()
+    assert translate("set --photos --weather rain -o out --skip-existing") != 0
+    assert "has the weather fog" in " ".join(capsys.readouterr().err.split())
+    assert Path("out.json").read_bytes() == record
+    assert translate("set --photos --weather fog --seed 1 -o out --skip-existing") == 0
+
+
+@pytest.mark.long
 def test_clear_copies_in_the_result_are_replaced():
     clear = Path("set/images/val/a.jpg").read_bytes()
     for option in ("", "--skip-existing"):  # the second time, the ledger calls the photo done

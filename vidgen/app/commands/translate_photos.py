@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import logging
 import os
 import random
@@ -12,9 +13,9 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 import vidgen
 from vidgen.app.jobs.clips import is_copy, names_file
-from vidgen.errors import ConfigError, InputError, printable
+from vidgen.errors import ConfigError, InputError, OutputError, printable
 from vidgen.media import images, paths
-from vidgen.media.frames import sidecar_place
+from vidgen.media.frames import sidecar_path, sidecar_place
 from vidgen.media.imaging.label_maps import is_shaded
 from vidgen.media.imaging.weather import NO_WEATHER, Weather
 from vidgen.media.photo_sets import copying
@@ -152,6 +153,32 @@ def record_weathers(task: PhotoTask, of_photos: Iterable[PhotoTask]) -> None:
     durable.check_places([record], overwrite=task.overwrite)
     details = {"vidgen": vidgen.__version__, "input": task.clip, "light": task.light, "seed": task.seed, "weathers": weathers}
     durable.write_json(record.path, details)
+
+
+def check_weathers(task: PhotoTask, of_skipped: Iterable[PhotoTask]) -> None:
+    """Check that the photos which are kept from an earlier job have the weather and the light under which they will be recorded.
+
+    Raises:
+        OutputError: the earlier record says otherwise, or nothing.
+    """
+    out, recorded = Path(task.output).expanduser(), _recorded_weathers(task)
+    for one in of_skipped:
+        earlier = recorded.get(Path(one.output).relative_to(out).as_posix())
+        if earlier != one.weather[0] and not (stays_clear(one) and is_copy(one.clip, one.output)):
+            found = "nothing records that it has this weather and light" if earlier is None else f"has the weather {earlier}"
+            raise OutputError(
+                f"{printable(one.output)}: exists, but {found}; `skip_existing` would pass it off as {one.weather[0]}",
+                hint="use `overwrite` instead, or another `out`",
+            )
+
+
+def _recorded_weathers(task: PhotoTask) -> dict[str, str]:
+    """Read the record of an earlier job in the same light."""
+    try:
+        record = json.loads(sidecar_path(task.output).read_bytes())
+        return dict(record["weathers"]) if record["light"] == task.light else {}
+    except (OSError, ValueError, LookupError, TypeError):
+        return {}
 
 
 def stays_clear(task: PhotoTask) -> bool:

@@ -47,6 +47,7 @@ class Job:
         former: takes the starts in a ledger, and returns this job's earlier name for a clip there, if it has one.
         for_videos: options that its videos get because an earlier release began it; the ledger remembers them.
         is_unworked: whether a clip's existing output is only a copy of its input, which is replaced.
+        check_skipped: gets the clips whose existing outputs are to be kept, before any work, and may refuse.
     """
 
     command: str
@@ -59,6 +60,7 @@ class Job:
     former: Callable[[Sequence[Mapping[str, Any]]], Callable[[Clip], str] | None] = lambda starts: None
     for_videos: Mapping[str, Any] = field(default_factory=dict)
     is_unworked: Callable[[Clip], bool] = lambda clip: False
+    check_skipped: Callable[[Sequence[Clip]], None] = lambda clips: None
 
     @functools.cached_property
     def digest(self) -> str:
@@ -140,15 +142,17 @@ def run(
     undone = clips if overwrite else _undone(job, clips, record, names)
     report.num_before = len(clips) - len(undone)
     with ledger.opened(job.folder, digest, shard) as (lines, begun):
-        todo, fresh = [], []
+        todo, fresh, skipped = [], [], []
         for clip in undone:
             key = job.key(clip)
             is_ours = key in begun.deaths or record.is_ours(key, names(clip)) or job.is_unworked(clip)
             if skip_existing and not is_ours and clip.fault is None and job.places(clip)[0].exists():
-                report.skipped.append(clip.output)
+                skipped.append(clip)
                 continue
             todo.append((clip, overwrite or is_ours))
             fresh += [] if clip.fault is not None or is_ours else [clip]
+        job.check_skipped(skipped)
+        report.skipped = [clip.output for clip in skipped]
         _check(job, fresh, overwrite=overwrite)
         lines.write(
             {

@@ -76,6 +76,7 @@ def run_each(task: ClipTask) -> dict[str, Any]:
         functools.partial(earlier_ledgers.names_for, task),
         for_videos,
         shared.is_unworked,
+        lambda skipped: task.check_skipped(map(shared.task_for, skipped)),
     )
 
     def all_inputs() -> Iterator[Path]:

@@ -264,7 +264,7 @@ def test_threads_that_a_program_starts_meanwhile_keep_their_cores(model):
 
 
 def test_without_a_look_ahead_it_draws_the_frames_of_a_session(model):
-    maps, session = [scene.labels for scene in drive(8, 5)], model.session(SIZE, table=TABLE)
+    maps, session = [scene.labels for scene in drive(8, 5)], model.session(SIZE, table=TABLE, fps=FPS)
     assert np.abs(drawn(model, *maps, look_ahead=0) - [session.step(one) for one in maps]).max() <= 2
 
 
@@ -338,11 +338,11 @@ def test_the_file_is_small():
 def test_a_paint_that_meets_no_vehicle_or_no_frame_is_refused(model, tmp_path):
     labels, (column, row) = with_a_car()
     hit, beside, too_late = f"{column},{row}=red", "10,10@1=blue", f"{column},{row}@2=green"
-    for miss, cause, num_made in ((beside, "frame 1 shows no vehicle", 1), (too_late, "last frame has the number 1", 0)):
+    for miss, cause in ((beside, "frame 1 shows no vehicle"), (too_late, "last frame has the number 1")):
         made = []
         with pytest.raises(ConfigError, match=cause):
             model.translate([labels] * 2, table=TABLE, paints=(hit, miss)).save(tmp_path / "a.mp4", report=made.append)
-        assert len(made) == num_made
+        assert not made
         assert not list(tmp_path.iterdir())
     with pytest.raises(ConfigError, match="frame 0 shows no vehicle"):
         model.session(SIZE, table=TABLE, paints=("20,20=red",)).step(labels)

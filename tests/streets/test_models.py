@@ -100,7 +100,7 @@ def test_light_is_for_streets_and_has_four_names(included):
     assert day > 2 * night
     with pytest.raises(ConfigError, match="`light` noon: expected one of day, overcast, dusk, night"):
         included.session(SIZE, light="noon")
-    with pytest.raises(ConfigError, match="`light`: is only for the model street"):
+    with pytest.raises(ConfigError, match="`light`: is only for the models street-hd and street"):
         vidgen.load("street-world").session((128, 256), light="day")
 
 

@@ -130,6 +130,7 @@ class Live:
 
     Args:
         frames: the stream; iterated in its own thread.
+        light, weather: of a street; see `Options`.
         prepare: turns a frame uint8 [H,W,3] into what the model reads, such as a labeler; by default, frames are not changed.
         patience: seconds without a frame after which the stream counts as stopped; None waits forever.
     """
@@ -142,6 +143,8 @@ class Live:
         seed: int = 0,
         table: LabelTable | LabelReader | None = None,
         work_size: WorkSize = "auto",
+        light: str | None = None,
+        weather: str | None = None,
         prepare: Callable[[np.ndarray], np.ndarray] | None = None,
         patience: float | None = 10.0,
     ) -> None:
@@ -152,7 +155,13 @@ class Live:
             )
         self.meter = Meter()
         self._model, self._frames, self._prepare, self._patience = model, frames, prepare, patience
-        self._options: Mapping[str, Any] = {"seed": seed, "table": table, "work_size": work_size}
+        self._options: Mapping[str, Any] = {
+            "seed": seed,
+            "table": table,
+            "work_size": work_size,
+            "light": light,
+            "weather": weather,
+        }
         self._read: Latest[LiveFrame] = Latest()
         self._built: Latest[tuple[LiveFrame, Session, Any]] = Latest()
         self._size: Size | None = None

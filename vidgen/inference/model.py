@@ -29,7 +29,6 @@ from vidgen.inference.facts import Facts
 from vidgen.inference.inputs import Inputs, Video, check_further, only_frame, open_input, read_first_frames, together
 from vidgen.inference.loading import Prefer, TorchParts, load_parts
 from vidgen.inference.options import OPTION_KEYWORDS, Options, refuse_options, too_far_ahead
-from vidgen.inference.paints import Stroke, check_frames
 from vidgen.inference.results import TranslatedClip
 from vidgen.inference.session import UNEDITED, Arrays, Backend, Session, WorkSize, at_most, fit, image_array, regions, working_size
 from vidgen.inference.streaming import Destination, LayOut, Translated, reporting, session_steps, write_frames
@@ -138,8 +137,23 @@ class Model:
             MissingExtraError: the backend is not installed.
         """
         *parts, library = load_parts(Path(path), device, precision, weights, backend, threads, num_frames, pretrained, compiled)
-        new: Callable[..., Model] = cls if library is None else partial(plugins.find("street model"), library=library)
+        new: Callable[..., Model] = cls.of if library is None else partial(plugins.find("street model"), library=library)
         return new(*parts)
+
+    @classmethod
+    def of(
+        cls,
+        facts: Facts,
+        backend: Backend,
+        chosen: Choice,
+        path: Path,
+        sha256: str,
+        parts: TorchParts | None = None,
+        footage: Footage | None = None,
+    ) -> Model:
+        """Make a model of its attributes. The network of street-hd gives a `NetworkModel`."""
+        new: type[Model] = plugins.find("street network") if parts is not None and parts.translator.takes_paints else cls
+        return new(facts, backend, chosen, path, sha256, parts, footage)
 
     @property
     def condition(self) -> ConditionSettings:
@@ -325,7 +339,7 @@ class Model:
                 hint="use the model it was exported from",
             )
         refuse_options(self.path, **specific)
-        if paints and not self.takes_paints:
+        if paints:
             raise ConfigError(
                 "`paint`: is only for the model street-hd on torch", hint=f"use street-hd in place of {self.path.stem}"
             )
@@ -340,7 +354,6 @@ class Model:
             class_name=class_name,
             inverted=inverted,
             footage=self.footage if use_footage else None,
-            strokes=[Stroke.parse(text, size, on_missed_paint) for text in paints],
         )
 
     @property
@@ -382,10 +395,6 @@ class Model:
         chosen = {name: value for name, value in vars(options).items() if name not in ("smoothing", "look_ahead_seconds")}
         chosen["table"] = self.label_reader(options.table, inputs.main)
         session = self.session(inputs.main.size, **chosen)
-        if options.paints:
-            check_frames(
-                [Stroke.parse(text, session.size, options.on_missed_paint) for text in options.paints], inputs.main.count()
-            )
         session.is_unrounded = isinstance(inputs.main, WorkingSource)
         steps = session_steps(session, inputs, self.preview, options.smoothing, self._look_ahead(inputs, options))
         yield from pipeline.run(steps, together(inputs.sources))

@@ -24,7 +24,7 @@ class Options:
         class_name: what the video shows, for models of several classes.
         inverted: whether sketches are light on dark.
         use_footage: whether to take texture from the real frames that the model keeps, if it keeps any.
-        light: of a street: day, overcast, dusk or night; by default that of its photos.
+        light: of a street: day, overcast, dusk or night; by default an overcast one.
         look_ahead_seconds: how far a street model reads ahead; by default 0.5 for street-hd, and 2 for street. With 0, the
             frames are those of a session.
         weather: of a street: sun, rain, fog or snow, perhaps with a strength from 0 to 1, as in "fog:0.5".
@@ -33,7 +33,7 @@ class Options:
         fov: the horizontal field of view of a street's camera, from 10 to 150 degrees. By default it is estimated.
         camera_height: its height above the road, from 0.3 to 25 meters. By default it is estimated.
         paints: for street-hd, the paints of single vehicles, such as "520,300=red" for the one at that pixel of the first frame, or
-            "520,300@12=#203060" for frame 12.
+            "520,300@12=#203060" for frame 12. The vehicle has that paint from its first frame on.
         on_missed_paint: called with each of those that meets no vehicle. Without it, that is a `ConfigError`.
     """
 
@@ -55,18 +55,8 @@ class Options:
     on_missed_paint: Callable[[str], None] | None = None
 
 
-_STREET_KEYWORDS = (
-    "frames",
-    "depth",
-    "depth_encoding",
-    "light",
-    "weather",
-    "look_ahead",
-    "fps",
-    "annotations",
-    "fov",
-    "camera_height",
-)
+_OF_BOTH = ("light", "weather", "look_ahead", "fps", "annotations")
+_STREET_KEYWORDS = (*_OF_BOTH, "frames", "depth", "depth_encoding", "fov", "camera_height")
 OPTION_KEYWORDS = {
     **{field.name: field.name for field in fields(Options) if field.name != "inverted"},  # that one is a keyword of `Model.open`
     "look_ahead": "look_ahead_seconds",
@@ -90,8 +80,14 @@ def refuse_options(model: Path, **given: Any) -> None:
 
 def needs_renderer(option: str, model: Path) -> ConfigError:
     """Return the error for an option of the renderer that was given to another model."""
-    owners = "the models street-hd and street" if option == "look_ahead" else "the model street"
-    return ConfigError(f"`{option}`: is only for {owners}", hint=f"use street in place of {printable(model.stem)}")
+    owners, first = ("the models street-hd and street", "street-hd") if option in _OF_BOTH else ("the model street", "street")
+    return ConfigError(f"`{option}`: is only for {owners}", hint=f"use {first} in place of {printable(model.stem)}")
+
+
+def check_frame_rate(fps: float) -> None:
+    """Check that of a street's session."""
+    if not 0 < fps < math.inf:
+        raise ConfigError(f"`fps` {fps}: expected a number above 0")
 
 
 def too_far_ahead(seconds: float, max_frames: int, frame_rate: Fraction) -> ConfigError:

@@ -19,7 +19,11 @@ _BRIGHTEST = max(PAINTS["white"])
 
 
 class Stroke(NamedTuple):
-    """A paint for the vehicle at a point, in shares of the frame's sides, from some frame on."""
+    """A paint for the vehicle at a point, in shares of the frame's sides, from some frame on.
+
+    Attributes:
+        identity: of the vehicle's track, once that is known; the point then no longer matters.
+    """
 
     x: float
     y: float
@@ -27,6 +31,7 @@ class Stroke(NamedTuple):
     paint: tuple[float, ...]
     text: str = ""
     on_miss: Callable[[str], None] | None = None
+    identity: int = -1
 
     @classmethod
     def parse(cls, text: str, size: Size, on_miss: Callable[[str], None] | None = None) -> Stroke:
@@ -56,13 +61,13 @@ class Stroke(NamedTuple):
 
 
 def brush_for(strokes: Sequence[Stroke], frame: int, size: Size, multiple: int) -> np.ndarray | None:
-    """Return the strokes of one frame as the generator reads them, float32 [P,6]; None if it has none.
+    """Return the strokes of one frame as the generator reads them, float32 [P,7]; None if it has none.
 
     Args:
         size, multiple: of the frames, before and after they are padded.
     """
     down, across = (side / (side + -side % multiple) for side in size)
-    rows = [(across * stroke.x, down * stroke.y, *stroke.paint, 1) for stroke in strokes if stroke.frame == frame]
+    rows = [(across * stroke.x, down * stroke.y, *stroke.paint, 1, stroke.identity) for stroke in strokes if stroke.frame == frame]
     return np.array(rows, np.float32) if rows else None
 
 

@@ -6,11 +6,10 @@ Arrays are numpy's here, so that an exported graph runs without loading torch.
 from __future__ import annotations
 
 import difflib
-import itertools
 import math
-from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
+from collections.abc import Generator, Iterator, Mapping, Sequence
 from dataclasses import replace
-from typing import Any, Literal, Protocol, runtime_checkable
+from typing import Any, Literal, Protocol
 
 import cv2
 import numpy as np
@@ -18,7 +17,6 @@ import numpy as np
 from vidgen.errors import InputError
 from vidgen.inference import pipeline
 from vidgen.inference.facts import Facts
-from vidgen.inference.paints import Stroke, brush_for, check_frames, check_hits
 from vidgen.inference.styles import StyleAssignment
 from vidgen.media.color import to_uint8
 from vidgen.media.frames import Frame
@@ -72,17 +70,6 @@ class Backend(Protocol):
         ...
 
 
-@runtime_checkable
-class ReadingAhead(Protocol):
-    """A backend that can also read ahead, and work on several frames at once."""
-
-    def steps_ahead(
-        self, look_ahead: int, fps: float, seed: int, finish: Callable[[np.ndarray, Mapping[str, Any]], np.ndarray]
-    ) -> pipeline.Steps:
-        """Return the steps from conditions to what `finish` makes of each frame of `Backend.step`, and of the report on it."""
-        ...
-
-
 class LoadedModel(Protocol):
     """The part of a model's interface that sessions use."""
 
@@ -125,7 +112,6 @@ class Session:
         class_name: str | None = None,
         inverted: bool = False,
         footage: Footage | None = None,
-        strokes: Sequence[Stroke] = (),
     ) -> None:
         self._model = model
         self._backend = backend
@@ -138,8 +124,6 @@ class Session:
         self._style = style
         self._seed = seed
         self._state: Any = None
-        self._strokes = strokes
-        self._num_frames = 0
         self._whole_video: dict[str, Frame] = {}
         self._texturer = Texturer.of(footage, size, model.facts.table)
         self._camera = self._new_camera()
@@ -172,7 +156,6 @@ class Session:
     def reset(self) -> None:
         """Start another video."""
         self._state = None
-        self._num_frames = 0
         self._texturer = self._texturer and self._texturer.restarted()
         self._camera = self._new_camera()
         self._whole_video.clear()
@@ -229,10 +212,7 @@ class Session:
 
     def draw(self, arrays: Arrays) -> np.ndarray:
         """The first half of `step`: the frame of the network, uint8 [H,W,3], or float32 if `is_unrounded`."""
-        number = self._num_frames
         frame, self._state = self._backend.step(self._condition(arrays), self._state, self._seed)
-        if self._strokes:
-            check_hits(self._strokes, number, getattr(self._state, "memory", {}))
         return self._picture(frame)
 
     def draw_all(
@@ -244,20 +224,10 @@ class Session:
             look_ahead_seconds: None for a model that cannot.
         """
         yield from pipeline.run(self.steps(look_ahead_seconds, fps), conditions)
-        check_frames(self._strokes, self._num_frames)
 
     def steps(self, look_ahead_seconds: float | None, fps: float) -> pipeline.Steps:
         """Return the steps of `draw_all`, from conditions to drawn frames."""
-        if look_ahead_seconds is None or not isinstance(self._backend, ReadingAhead):
-            return [pipeline.each(self.draw)]
-        numbers = itertools.count(self._num_frames)
-
-        def finished(frame: np.ndarray, report: Mapping[str, Any]) -> np.ndarray:
-            check_hits(self._strokes, next(numbers), report)
-            return self._picture(frame)
-
-        look_ahead = int(round(look_ahead_seconds * fps, 6))  # a whole number of frames must not be rounded down
-        return [pipeline.each(self._condition), *self._backend.steps_ahead(look_ahead, fps, self._seed, finished)]
+        return [pipeline.each(self.draw)]
 
     def _picture(self, frame: np.ndarray) -> np.ndarray:
         space = self._model.facts.working_space
@@ -304,9 +274,6 @@ class Session:
     def _condition(self, arrays: Arrays) -> Arrays:
         """What the network reads of the next frame."""
         condition = {name: array for name, array in arrays.items() if name != UNEDITED}
-        if (brush := brush_for(self._strokes, self._num_frames, self.work_size, self._model.facts.size_multiple)) is not None:
-            condition["brush"] = brush[None, None]
-        self._num_frames += 1
         if self._camera is not None:
             geometry = self._camera.step(arrays["labels"][0, 0, : self.work_size[0], : self.work_size[1]])
             condition["camera_flow"] = flow_array(geometry.flow, self._model.facts.size_multiple)[None, None]

@@ -250,7 +250,7 @@ class SequentialGenerator(nn.Module):
         backend = TorchBackend(translator, runtime, has_noise=any(item.kind == "noise" for item in self._inputs))
         sha256 = hashlib.sha256(pack(translator.state_dict(), {})).hexdigest()
         name = Path(class_name(self.network))
-        return Model(facts, backend, Choice("torch", "fp32", "asked for"), name, sha256, TorchParts(translator, card, runtime))
+        return Model.of(facts, backend, Choice("torch", "fp32", "asked for"), name, sha256, TorchParts(translator, card, runtime))
 
     def _stored_settings(self) -> vid2vid.Config:
         """Return its settings. If parts were replaced, they no longer describe it, and must not be used to build it."""

@@ -43,7 +43,7 @@ def open_drive(
     """
     if paths.is_standard_input(footage):
         raise ConfigError("street footage cannot come from a pipe, since it is read again after labeling", hint="save it to a file")
-    street = street_model(model, "weather")
+    street = street_model(model, "frames")
     frames = open_source(footage, start=start, end=end, frame_rate=frame_rate or FOLDER_FRAME_RATE, allow_truncated=allow_truncated)
     depth_maps = None if depth is None else open_depth(depth, start=start, end=end, frame_rate=frames.frame_rate)
     folder = cache_folder() / "drives" / footage_key([Path(footage)], [start, end, str(frames.frame_rate)])

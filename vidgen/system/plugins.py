@@ -5,12 +5,16 @@ from __future__ import annotations
 import pkgutil
 from typing import Any, Literal
 
-Name = Literal["street model", "street library", "scene file", "canvas clips", "canvases", "ground truth", "evaluate"]
+Name = Literal[
+    "street model", "street network", "street library", "scene file", "canvas clips", "canvases", "ground truth", "evaluate"
+]
 
 _HOMES: dict[Name, str] = {
     # For `inference`: what a model file becomes if it keeps photos of streets.
     "street model": "vidgen.streets.translation.model:StreetModel",
     "street library": "vidgen.streets.library:Library",
+    # For `inference`: what a model becomes if its generator is that of street-hd.
+    "street network": "vidgen.streets.network.model:NetworkModel",
     # For `streets`: the true scene of a generated drive.
     "scene file": "vidgen.data.drives.scene_file:scene_beside",
     # For `training`: the clips that the street renderer makes.

@@ -20,7 +20,9 @@ from vidgen.models.kernels.loops import Kernel
 def test_diverged_values_are_no_wrong_indices_and_no_formula_is_widened(tmp_path):
     environment = os.environ | {"NUMBA_BOUNDSCHECK": "1", "NUMBA_CACHE_DIR": str(tmp_path), "VIDGEN_KERNELS": "1"}
     done = subprocess.run([sys.executable, __file__], env=environment, capture_output=True, text=True)
-    assert done.stdout.split() == ["_choose:0", "_draw:0", "_shade:0", "_draw:0"], done.stderr
+    assert set(done.stdout.split()) == {f"_{name}:0" for name in ("count", "sum", "choose", "draw", "shade", "pack", "blend")}, (
+        done.stderr
+    )
 
 
 def spoiled(value, wrong):
@@ -31,7 +33,7 @@ def spoiled(value, wrong):
         return value
     if value.is_floating_point():
         return torch.where(torch.rand(value.shape) < 0.1, wrong, value)
-    return value + torch.randint(-1, 2, value.shape) * 1000 if value.ndim == 2 else value
+    return (value + torch.randint(-1, 2, value.shape) * 1000).to(value.dtype) if value.ndim == 2 else value
 
 
 def main():

@@ -23,7 +23,8 @@ from vidgen.models.vid2vid.generators.street_hd import (
 )
 from vidgen.models.vid2vid.generators.street_hd.camera import Camera
 from vidgen.models.vid2vid.generators.street_hd.catalog import CAMERA_HEIGHT_M, FOCAL_LENGTH, KIND_NAMES, KINDS, Surface
-from vidgen.models.vid2vid.generators.street_hd.geometry import Geometry
+from vidgen.models.vid2vid.generators.street_hd.geometry import Geometry, Labels
+from vidgen.models.vid2vid.generators.street_hd.instances import counted
 from vidgen.models.vid2vid.generators.street_hd.textures import TextureCoordinates, Textures, as_bytes
 from vidgen.models.vid2vid.generators.street_hd.track_management import ConfirmedTracks
 from vidgen.models.vid2vid.generators.street_hd.tracks import Tracks
@@ -84,7 +85,7 @@ def test_each_house_is_a_plane_whatever_the_noise():
 @pytest.mark.long
 def test_dashes_come_nearer_by_the_way_that_the_camera_goes():
     y = torch.linspace(0.05, 0.3, 2000)[:, None]
-    road = ground.observe(torch.tensor([[-1.65, 0, 0]]), torch.tensor([[-9.0, 9, -9, -9, -9]]), torch.zeros(2))
+    road = ground.observe(torch.tensor([[-1.65, 0, 0]]), torch.tensor([[-9.0, 9, -9, -9]]), torch.zeros(2))
 
     def dash_m(road):
         on_ground = ground.ground_at(ground.rows_of(y, 2048, road, moving()), grids.middles(2048, y.device))
@@ -127,15 +128,16 @@ def votes_for(*objects, heading=1.0):
         boxes[0, :, *cells] = torch.tensor([angle, 0.02, -2.5, -2.8])[:, None, None]
         kinds[0, KIND_NAMES.index(kind)][cells] = 20
     others = torch.full_like(scores, -4)
-    return Geometry(*[others] * 7, scores, boxes, views, kinds, others, others + 1.7, others, others)
+    return Geometry(torch.zeros(1, 2), *[others] * 6, scores, boxes, views, kinds, others, others + 1.7, others, others)
 
 
-def followed(*frames, is_labeled=True):
+def followed(*frames, is_labeled=True, instances=None):
     """Yield the tracks of each frame, which is a list of objects or a geometry."""
     found, num_born = Tracks.of_table(torch.zeros(1, tracks.NUM_TRACKS, tracks.NUM_FIELDS)), torch.zeros(1, 1)
     for frame in frames:
         geometry = frame if isinstance(frame, Geometry) else votes_for(*frame)
-        found, num_born = tracks.follow(found, num_born, geometry, moving(), torch.full((1, 1, ROWS, COLUMNS), is_labeled))
+        labels = Labels.of(torch.full((1, 4 * ROWS, 4 * COLUMNS), catalog.Group.CAR if is_labeled else Surface.ROAD), instances)
+        found, num_born = tracks.follow(found, num_born, geometry, moving(), labels, HEIGHT)
         yield found
 
 
@@ -234,14 +236,18 @@ def test_later_frames_calm_a_trembling_box():
     assert jerk(8) < jerk(0) / 3
 
 
-def test_a_paint_goes_to_the_vehicle_at_its_point():
-    (found,) = casts([[("car", -0.3), ("car", 0.2), ("pedestrian", 0.2)]], look_ahead=0)
-    brush = torch.tensor([[[0.5 + FOCAL_LENGTH * np.tan(0.2), 0.55, 0.9, 0.1, 0.1, 1], [0.5, 0.55, 0, 0, 1, 1]]]).float()
-    painted, is_hit = track_management.painted(found, brush, moving().horizon, HEIGHT)
-    (row,) = painted.paint[0, :, 3].nonzero()[:, 0].tolist()
-    assert is_hit.tolist() == [[True, False]]
-    assert painted.paint[0, row].tolist() == pytest.approx([0.9, 0.1, 0.1, 1])
-    assert (float(painted.box[0, row, 0]), KIND_NAMES[painted.kind[0, row].argmax()]) == (pytest.approx(0.2), "car")
+@pytest.mark.parametrize(("ids", "count"), [((1, 1), 1), ((1, 2), 2), ((26001, 26002, 26003), 3)])
+def test_instances_decide_the_number_of_tracks(ids, count):
+    """The network sees two cars in one place, which it would take for one."""
+    instances = torch.zeros(1, ROWS, COLUMNS, dtype=torch.int64)
+    instances[0, 10:13, :12] = torch.tensor(ids).repeat_interleave(12 // len(ids))
+    for found in followed(*[[("car", -0.4), ("car", -0.4)]] * 4, instances=instances):
+        assert sorted(found.identity[found.hits > 0].tolist()) == list(range(1, 1 + count))
+
+
+def test_ids_of_whole_classes_count_no_objects():
+    classes, ids = torch.tensor([[[Surface.ROAD, catalog.Group.CAR, catalog.Group.CAR]]]), torch.tensor([[[7, 26, 26001]]])
+    assert (counted(classes, ids) > 0).tolist() == [[[False, False, True]]]
 
 
 def test_features_are_warped_like_images():
@@ -336,7 +342,7 @@ def test_the_compiled_background_is_the_plain_one():
     textures = Textures([64] * len(catalog.TEXTURE_SAMPLES), 64, num_halvings=4).requires_grad_(False)
     textures.colors.uniform_(-0.5, 0.5)
     textures.tones.uniform_(-0.02, 0.02)
-    road = ground.observe(torch.tensor([[-1.6, 0.1, 0.002]]), torch.tensor([[9.0, 9, 0, -9, 9]]), torch.tensor([55.0, 7]))
+    road = ground.observe(torch.tensor([[-1.6, 0.1, 0.002]]), torch.tensor([[9.0, 9, 0, -9]]), torch.tensor([55.0, 7]))
     lots = walls.lots_of(corridor(), size[1])
     scenery = background.Scenery(moving(), torch.ones(1, 1, 1), lots, road, torch.rand(walls.NUM_LOTS))
     classes, labels = torch.randperm(1 + catalog.RIDER), torch.randint(-1, catalog.RIDER, (1, *size))
@@ -350,7 +356,7 @@ def test_the_compiled_background_is_the_plain_one():
     layout = layout._replace(edge_m=ground.EDGE_REACH_M * (2 * torch.rand(1, *size) - 1), openness=torch.rand(1, *size) - 0.5)
     colors, shown = background.draw(textures, surfaces, layout)
     with torch.inference_mode():
-        assert torch.equal(fast.surfaces_of(classes, labels, confirmed, likeliest), surfaces)
+        assert torch.equal(fast.surfaces_of(classes, labels, confirmed, likeliest).long(), surfaces)
         compiled_colors, compiled_shown = fast.background_of(textures, surfaces.clone(), layout)
         blocks = grids.nearest(shown[:, ::12, ::20], size).contiguous()
         compiled = fast.shaded(colors, blocks, shading)
@@ -360,6 +366,32 @@ def test_the_compiled_background_is_the_plain_one():
     assert 0 < errors.mean() < BYTES / 10
     assert (errors > BYTES).float().mean() < 2e-3  # rounding may choose another mipmap, or open another gap
     torch.testing.assert_close(compiled, decoder.shaded(colors, blocks, shading))
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("small_kernels")
+def test_the_compiled_blend_is_the_plain_one():
+    torch.manual_seed(0)
+    (image, previous), mask = 2 * torch.rand(2, 2, 3, 48, 72) - 1, torch.rand(2, 1, 12, 18)
+    flow = 6 * torch.randn(2, 2, 48, 72)
+    with torch.inference_mode():
+        compiled = fast.blended(image, previous, flow, mask)
+    assert 0 < (compiled - decoder.blended(image, previous, flow, mask)).abs().max() < 3e-3
+
+
+@pytest.mark.long
+def test_the_compiled_shares_and_normal_equations_are_the_plain_ones():
+    torch.manual_seed(0)
+    classes, level = (
+        torch.randint(catalog.NUM_CLASSES, (1, 16, 24)),
+        torch.rand(1, 2 * camera.NUM_OUTLINE_CHANNELS + 2, ROWS, COLUMNS),
+    )
+    turning = moving(0.1)._replace(yaw=torch.full((1, 1, 1), 0.02), pitch=torch.full((1, 1, 1), -0.01))
+    with torch.inference_mode():
+        shares, equations = grids.class_shares(classes, 2), fast.normal_equations(level, turning, HEIGHT)
+    assert torch.equal(shares, grids.class_shares(classes, 2))
+    for compiled, plain in zip(equations, camera.normal_equations(level, turning, HEIGHT), strict=True):
+        torch.testing.assert_close(compiled, plain, rtol=0, atol=1e-3 * float(plain.abs().max()))
 
 
 def crowd(count):
@@ -387,9 +419,11 @@ def test_the_compiled_foreground_is_the_plain_one():
 
     plain = layers.draw(textures, sheet, *below)
     with torch.inference_mode():
-        compiled = fast.covered(textures, sheet, *below)
+        compiled = fast.covered(textures, sheet, *(maps.clone() for maps in below))
     assert (plain.opacity > 0.9).float().mean() > 0.1
     assert ((compiled.opacity - plain.opacity).abs() > 1e-3).float().mean() < 1e-3
+    assert ((compiled.cover - plain.cover).abs() > 1e-3).float().mean() < 1e-3
+    assert (compiled.owners != plain.owners).float().mean() < 1e-3
     assert ((compiled.flow - plain.flow).abs() > 1e-2).float().mean() < 1e-3
     errors = (compiled.image - plain.image).abs()
     assert 0 < errors.mean() < BYTES / 10

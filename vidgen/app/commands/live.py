@@ -20,9 +20,11 @@ from vidgen.inference.live import LiveImage
 from vidgen.inference.live_outputs import RawFrames, recording, reporting
 from vidgen.media.cameras import STANDARD_INPUT, LiveFrame, is_stored, live_frames
 from vidgen.media.frames import open_source, output_place, sidecar_path, sidecar_place
+from vidgen.media.imaging.weather import NO_WEATHER, Weather
 from vidgen.system import durable
 from vidgen.system.addresses import LOCALHOST
 from vidgen.system.tasks import ENCODINGS, Argument, Backend, Compute, Duration, Option, Overwrite, Seed, Source, Unused, WorkSize
+from vidgen.types import DaylightName
 
 if TYPE_CHECKING:
     from vidgen.app.pages.live import LivePage
@@ -63,6 +65,10 @@ class Live(Compute):
     """Label each frame first with a head saved by 'vidgen label'."""
     weights: Annotated[Path | None, Option("FILE")] = None
     """With --to, the mediapipe wheel; with --apply, the file of the backbone."""
+    light: DaylightName | None = None
+    """For streets: the time of day.  [default: an overcast day]"""
+    weather: Annotated[str | None, Option("KIND[:STRENGTH]")] = None
+    """For streets: sun, rain, fog, snow or none, with a strength such as fog:0.5."""
     work_size: WorkSize = "auto"
     time_limit: Duration | None = None
     """Stop after this time, such as 90s, 5m."""
@@ -84,6 +90,8 @@ class Live(Compute):
         """Check that the output fits the source."""
         if self.source == PAGE_CAMERA and self.out is not None:
             raise ConfigError("`source` page: the result is shown on the page, not written to a file or standard output")
+        if self.weather not in (None, NO_WEATHER):
+            Weather.parse(str(self.weather))
 
     def places(self) -> list[durable.Output]:
         """The video and its JSON file."""
@@ -136,6 +144,8 @@ class Live(Compute):
                 seed=self.seed,
                 table=loaded.label_reader(input_table(self.label_encoding, loaded), maps),
                 work_size=self.work_size,
+                light=self.light,
+                weather=self.weather,
                 prepare=prepare,
                 patience=patience,
             )

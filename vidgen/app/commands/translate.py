@@ -74,13 +74,13 @@ def _split_commas(given: Any) -> Any:
 class Translate(Conditioning, Styles, Consent, Cut, Compute, ClipTask):
     """Make a street of label maps, or run a model of your own.
 
-    MODEL is a run folder, a weights file, or the name of an included model. street-hd is the vid2vid network: fast, trainable and
-    live. street is the renderer: weather, night and ground truth. 'vidgen models list' lists the others.
+    MODEL is a run folder, a weights file, or the name of an included model. street-hd makes streets, in any weather and with
+    ground truth. The slower renderer, street, also takes footage, depth maps and any camera. 'vidgen models list' lists the others.
     """
 
     examples = (
         "vidgen translate street-hd segmentation.mkv -o town.mp4\n"
-        "vidgen translate street segmentation.mkv -o dusk.mp4 --light dusk --weather rain --end 2f\n"
+        "vidgen translate street-hd segmentation.mkv -o dusk.mp4 --light dusk --weather rain --end 2f\n"
         "vidgen translate runs/street labels.mkv -o street.mp4 --side-by-side\n"
         "vidgen translate runs/street 'clips/*.mkv' -o results --skip-existing"
     )
@@ -96,9 +96,9 @@ class Translate(Conditioning, Styles, Consent, Cut, Compute, ClipTask):
     frames: Annotated[Source | None, Option("DRIVE", several="each")] = None
     """For the model street: keep this drive, which the label maps show, and change its weather, light and look."""
     light: DaylightName | None = None
-    """For the model street: the time of day.  [default: that of the photos]"""
+    """For streets: the time of day.  [default: an overcast day]"""
     weather: Annotated[tuple[str, ...], pydantic.BeforeValidator(_split_commas), Option("KIND[:STRENGTH]")] = ()
-    """For the model street: sun, rain, fog, snow or none, with a strength such as fog:0.5. Several, such as rain,fog, give a
+    """For streets: sun, rain, fog, snow or none, with a strength such as fog:0.5. Several, such as rain,fog, give a
     video each."""
     photos: Annotated[bool, Option(several="all")] = False
     """For the model street: INPUT is a data set of photos. Each keeps its name, size and folder, and annotations are carried
@@ -106,7 +106,7 @@ class Translate(Conditioning, Styles, Consent, Cut, Compute, ClipTask):
     random_weather: Annotated[bool, Option(several="all")] = False
     """With --photos: pick a random weather for each photo, instead of making a data set for each weather."""
     annotations: Annotated[Path | None, Option("FOLDER", several="./")] = None
-    """For the model street: also write the frames with their labels, instances, depth, flow and coco.json."""
+    """For streets: also write the frames with their labels, instances, depth, flow and coco.json."""
     annotation_format: Annotated[tuple[str, ...], pydantic.BeforeValidator(_split_commas), Option("FORMAT")] = ()
     """Also write the annotations as yolo, mot, cityscapes or coco (with polygons), or as several, such as yolo,mot."""
     min_box_size: Annotated[Count | None, Option("PIXELS")] = None
@@ -117,7 +117,7 @@ class Translate(Conditioning, Styles, Consent, Cut, Compute, ClipTask):
     """Unit of the depth maps: m, cm, mm, km, kitti, carla, carla-gray, carla-log, relative, or meters per unit. For distances along
     the rays, add the field of view, as in m-ray:90.  [default: auto]"""
     look_ahead: Annotated[float | None, pydantic.Field(ge=0), Option("SECONDS")] = None
-    """For street-hd and street: how far to read ahead, to plan the objects.  [default: 0.5 and 2]"""
+    """For streets: how far to read ahead, to plan the objects.  [default: 0.5; 2 for the model street]"""
     fov: Annotated[float | None, pydantic.Field(ge=10, le=150), Option("DEGREES")] = None
     """For the model street: the camera's horizontal field of view.  [default: estimated]"""
     camera_height: Annotated[float | None, pydantic.Field(ge=0.3, le=25), Option("METERS")] = None

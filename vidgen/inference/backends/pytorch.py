@@ -18,6 +18,7 @@ from vidgen.types import Condition
 
 log = logging.getLogger(__name__)
 
+_FRAMES_AHEAD = 1
 _MAX_DRAWING_THREADS = 3
 """More would only wait for the steps that take one frame at a time, and each holds a frame in memory."""
 
@@ -46,41 +47,56 @@ class TorchBackend:
             output, state = self._translated(self._seeded(arrays, seed), state)
         return output.frames[0, 0].float().cpu().numpy(), state
 
-    def steps_ahead(self, look_ahead: int, fps: float, seed: int, finish: Callable[[np.ndarray, Any], Any]) -> pipeline.Steps:
-        """Return the translator's own steps; see `vidgen.inference.session.ReadingAhead`.
+    @property
+    def num_threads(self) -> int:
+        """The cores that its steps share."""
+        return torch.get_num_threads() if self.runtime.device.type == "cpu" else 1
 
-        A frame takes many small operations, which gain nothing from sharing the cores. So every step computes on a single core,
-        and the frames are the same for any number of threads.
-        """
-        steps = self.translator.steps(look_ahead, fps)
-        assert steps is not None
-        if self._is_compiled:
-            log.warning("this model is not compiled when it reads a file, since it then uses its own kernels")
-            self._translate, self._is_compiled = self.translator.translate, False
-        num_threads = torch.get_num_threads() if self.runtime.device.type == "cpu" else 1
+    def step_of(self, steps: Steps, arrays: Mapping[str, np.ndarray], seed: int) -> tuple[np.ndarray, Mapping[str, Any]]:
+        """Take one frame through the translator's own steps. Returns it as `step` does, and the report on it."""
+        self._do_not_compile()
+        with torch.inference_mode(), self.runtime.autocast():
+            frame, report = self._finished(steps, steps.draw(steps.decide([steps.read(self._seeded(arrays, seed))])))
+        return frame[0].float().cpu().numpy(), report
 
-        def in_use(step: Callable[[Any], Any]) -> Callable[[Any], Any]:
-            def call(argument: Any) -> Any:
-                if num_threads > 1 and torch.get_num_threads() > 1:
-                    _use_one_core(num_threads)
-                with torch.inference_mode(), self.runtime.autocast():
-                    return step(argument)
+    def deciding(self, steps: Steps, seed: int) -> pipeline.Steps:
+        """Return the first of those steps for a whole video: from conditions to what is decided of each frame."""
+        self._do_not_compile()
+        return [
+            pipeline.each(partial(self._seeded, seed=seed)),
+            pipeline.each(self._on_one_core(steps.read), lead=_FRAMES_AHEAD * (self.num_threads > 1)),
+            pipeline.windows(1 + steps.look_ahead),
+            pipeline.each(self._on_one_core(steps.decide), lead=_FRAMES_AHEAD * (self.num_threads > 1)),
+        ]
 
-            return call
+    def drawing(self, steps: Steps, finish: Callable[[np.ndarray, Mapping[str, Any]], Any]) -> pipeline.Steps:
+        """Return the others: from there to what `finish` makes of the results of `step_of`."""
 
         def finished(drawn: Any) -> Any:
             frame, report = self._finished(steps, drawn)
             return finish(frame[0].float().cpu().numpy(), report)
 
-        lead = 2 if num_threads > 1 else 0
         return [
-            pipeline.each(partial(self._seeded, seed=seed)),
-            pipeline.each(in_use(steps.read)),
-            pipeline.windows(1 + steps.look_ahead),
-            pipeline.each(in_use(steps.decide), lead=lead),
-            pipeline.each(in_use(steps.draw), num_workers=min(num_threads - 1, _MAX_DRAWING_THREADS)),
-            pipeline.each(in_use(finished), lead=lead),
+            pipeline.each(self._on_one_core(steps.draw), num_workers=min(self.num_threads - 1, _MAX_DRAWING_THREADS)),
+            pipeline.each(self._on_one_core(finished), lead=_FRAMES_AHEAD * (self.num_threads > 1)),
         ]
+
+    def _on_one_core(self, step: Callable[[Any], Any]) -> Callable[[Any], Any]:
+        """Many small operations gain nothing from sharing the cores. So the frames are also the same for any number of threads."""
+        num_threads = self.num_threads
+
+        def call(argument: Any) -> Any:
+            if num_threads > 1 and torch.get_num_threads() > 1:
+                _use_one_core(num_threads)
+            with torch.inference_mode(), self.runtime.autocast():
+                return step(argument)
+
+        return call
+
+    def _do_not_compile(self) -> None:
+        if self._is_compiled:
+            log.warning("this model is not compiled, since it uses its own kernels")
+            self._translate, self._is_compiled = self.translator.translate, False
 
     def prime(self, arrays: Mapping[str, np.ndarray], frames: np.ndarray) -> Any:
         known = self.runtime.place(torch.from_numpy(frames)[None])
@@ -103,7 +119,7 @@ class TorchBackend:
             log.warning("the network cannot be compiled here (%s: %s); running it uncompiled", type(error).__name__, reason)
             return result
 
-    def _finished(self, steps: Steps, drawn: Any) -> tuple[torch.Tensor, Mapping[str, torch.Tensor]]:
+    def _finished(self, steps: Steps, drawn: Any) -> tuple[torch.Tensor, Mapping[str, Any]]:
         return steps.finish(drawn)
 
     def _seeded(self, arrays: Mapping[str, np.ndarray], seed: int) -> Condition:

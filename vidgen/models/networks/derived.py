@@ -22,9 +22,10 @@ def version_of(tensors: Iterable[Tensor]) -> tuple[int, ...]:
 
 def derived(module: Module, compute: Callable[[Module], Result]) -> Result:
     """Return `compute(module)`, without gradients. It is computed again once a parameter has been changed or moved."""
-    if any(tensor.is_inference() for tensor in module.parameters()):  # such tensors do not count their changes
+    parameters = list(module.parameters())
+    if any(tensor.is_inference() for tensor in parameters):  # such tensors do not count their changes
         return compute(module)
-    version = version_of(module.parameters())
+    version = version_of(parameters)
     results = _kept.setdefault(module, {})
     found = results.get(compute)  # another thread may replace it
     if found is None or found[0] != version:

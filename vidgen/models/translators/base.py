@@ -62,7 +62,7 @@ class Steps(Protocol):
     def draw(self, decision: Any) -> Any:
         """Draw a frame, without any knowledge of the others."""
 
-    def finish(self, drawn: Any) -> tuple[Tensor, Mapping[str, Tensor]]:
+    def finish(self, drawn: Any) -> tuple[Tensor, Mapping[str, Any]]:
         """Join it to the previous frame. Returns the frame [1,3,H,W] in -1..1, and what else there is to report of it by name."""
 
     def explain(self, drawn: Any) -> dict[str, Tensor]:

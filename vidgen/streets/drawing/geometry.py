@@ -21,7 +21,7 @@ from vidgen.streets.planning.world.survey import World
 from vidgen.streets.planning.world.view import FAR_M
 
 MAX_DISTANCE_M = 200.0
-_HOOD_M = 1.5
+HOOD_M = 1.5
 _BANK_M = 5.0
 """Terrain that rises above the horizon is taken to end this high above the camera."""
 _FORESHORTENING = 5.0
@@ -64,7 +64,7 @@ class SceneryGeometry:
     def depth_m(self) -> np.ndarray:
         """The depth along the camera's axis, float32 [H,W], up to `MAX_DISTANCE_M`."""
         depth_m = 1 / np.maximum(self._rasterize(self.frame.labels.shape)[..., 2], 1 / MAX_DISTANCE_M)
-        depth_m[where_role(self.frame.roles, Role.HOOD)] = _HOOD_M
+        depth_m[where_role(self.frame.roles, Role.HOOD)] = HOOD_M
         terrain = where_class(self.frame.labels, self._is_terrain)
         return np.minimum(depth_m, self._crests_m(terrain), out=depth_m, where=terrain)
 

@@ -9,7 +9,8 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from vidgen.media.imaging.weather import Weather
+from vidgen.errors import ConfigError
+from vidgen.media.imaging.weather import NO_WEATHER, Weather
 
 Color = tuple[float, ...]
 
@@ -49,6 +50,18 @@ _CLOUD_TINT = np.array([0.96, 1.0, 1.07])
 _CLOUD_BRIGHTNESS = {"rain": 0.8, "fog": 0.85, "snow": 0.95}
 _FULL_COVER = 0.8
 """The strength from which clouds hide the color of the sky."""
+
+
+def chosen_light(light: str | None, weather: str | None) -> tuple[Daylight | None, Weather | None]:
+    """Read the options of a street. A weather without strength is none.
+
+    Raises:
+        ConfigError: one is unknown.
+    """
+    if light is not None and light not in DAYLIGHTS:
+        raise ConfigError(f"`light` {light}: expected one of {', '.join(DAYLIGHTS)}")
+    chosen = None if weather in (None, NO_WEATHER) else Weather.parse(str(weather))
+    return None if light is None else DAYLIGHTS[light], chosen if chosen and chosen.strength else None
 
 
 def radiance_of(color: Color | np.ndarray) -> np.ndarray:

@@ -6,7 +6,6 @@ import copy
 import hashlib
 import json
 import logging
-import math
 from collections.abc import Generator, Mapping
 from contextlib import closing
 from dataclasses import replace
@@ -23,13 +22,12 @@ from vidgen.errors import ConfigError, InputError
 from vidgen.inference import pipeline
 from vidgen.inference.inputs import FRAMES, Inputs, Video, open_input
 from vidgen.inference.model import Model, Options
-from vidgen.inference.options import too_far_ahead
+from vidgen.inference.options import check_frame_rate, too_far_ahead
 from vidgen.inference.streaming import Destination, Translated
 from vidgen.media.arrays import ArrayFormat, is_in_memory
 from vidgen.media.depth import open_depth
 from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource
 from vidgen.media.imaging.conditions import resize_image
-from vidgen.media.imaging.weather import NO_WEATHER, Weather
 from vidgen.media.label_roles import Role, roles_of
 from vidgen.media.partners import check_partners
 from vidgen.models.conditions.settings import FileInput
@@ -37,7 +35,7 @@ from vidgen.models.weights.checkpoints import shipped
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.drawing import overview
 from vidgen.streets.library import Library
-from vidgen.streets.lighting.daylight import DAYLIGHTS
+from vidgen.streets.lighting.daylight import chosen_light
 from vidgen.streets.planning.calibration import StatedCamera
 from vidgen.streets.translation.generator import CanvasNetwork, StreetGenerator
 from vidgen.streets.translation.plan_cache import PlanCache
@@ -227,13 +225,8 @@ class StreetModel(Model):
             raise ConfigError(f"{self.path}: footage cannot be turned off for a street model, which takes its textures from it")
         if options.paints:
             raise ConfigError(f"`paint`: is for street-hd, but {self.path} is another kind of model")
-        if options.light is not None and options.light not in DAYLIGHTS:
-            raise ConfigError(f"`light` {options.light}: expected one of {', '.join(DAYLIGHTS)}")
-        if not 0 < fps < math.inf:
-            raise ConfigError(f"`fps` {fps}: expected a number above 0")
-        daylight = None if options.light is None else DAYLIGHTS[options.light]
-        weather = None if options.weather in (None, NO_WEATHER) else Weather.parse(str(options.weather))
-        weather = weather if weather and weather.strength else None
+        daylight, weather = chosen_light(options.light, options.weather)
+        check_frame_rate(fps)
         camera = StatedCamera.of(options.fov, options.camera_height)
         return StreetSession(
             partial(

@@ -11,18 +11,12 @@ from numpy.random import Generator
 from vidgen.data.drives.road_users import RoadUser
 from vidgen.data.drives.solids import TABLE, Solid, box, circle, loft
 from vidgen.media.geometry.pinhole import Pose
+from vidgen.models.vid2vid.generators.street_hd.catalog import VEHICLE_SHAPES
 from vidgen.streets.drawing.rasterizer import simplify
 from vidgen.streets.library import figures, fleet
 from vidgen.streets.library.figures import Piece
 from vidgen.streets.planning.figures.kinds import BY_CLASS
 
-VEHICLE_SHAPES = {
-    "car": ("hatchback", "compact", "minivan", "suv", "wagon"),
-    "van": ("van",),
-    "truck": ("box truck",),
-    "bus": ("city bus",),
-}
-"""The renderer's mesh for each style of each kind."""
 _MIN_VAN_M = 1.95
 _CELLS_M = (0.08, 0.16, 0.3)
 """Meshes are simplified to the coarsest of these that a label map would not show."""

@@ -10,12 +10,12 @@ import cv2
 import numpy as np
 from numpy.random import Generator
 
-from vidgen.data.rendered.truth.actors import FIGURE_KINDS, VEHICLE_SHAPES
+from vidgen.data.rendered.truth.actors import FIGURE_KINDS
 from vidgen.data.rendered.truth.clips import box_on_cylinder
 from vidgen.media.geometry.coordinates import scaling, transformed
 from vidgen.media.geometry.pinhole import Pose
 from vidgen.models.vid2vid.generators.street_hd import catalog
-from vidgen.models.vid2vid.generators.street_hd.catalog import Family, Kind
+from vidgen.models.vid2vid.generators.street_hd.catalog import END_DENSITY, VEHICLE_SHAPES, Family, Kind
 from vidgen.streets.drawing import bodywork
 from vidgen.streets.drawing.contact_shadows import shadow_of
 from vidgen.streets.drawing.figures import shade
@@ -44,8 +44,6 @@ _DISTANCES_M = (2.8, 45.0)
 _STRIDE_SHARE = 0.88
 """The usual width of a pedestrian, relative to that of a whole stride."""
 _MIN_DEPTH_M = 1.1
-_END_DENSITY = 1.6
-"""The front and the rear have this many times as many texels to the meter as the sides, which are mostly seen at a slant."""
 _RENDERED_PX = (220, 340)
 
 
@@ -205,7 +203,7 @@ def _places(points: np.ndarray, hull: np.ndarray, kind: Kind) -> np.ndarray:
 
     # Project them from the axis onto the object's box, and measure the way there from the middle of its rear.
     width, _, length = last - first
-    half_end = _END_DENSITY * width / 2
+    half_end = END_DENSITY * width / 2
     reach = np.maximum(np.abs(right), np.abs(ahead)).clip(min=1e-6)
     aside, along = half_end * np.abs(right) / reach, length * (1 + ahead / reach) / 2
     way = np.where(ahead < 0, aside + along, 2 * half_end - aside + along)

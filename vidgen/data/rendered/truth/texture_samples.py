@@ -10,17 +10,15 @@ from vidgen.data.drives.planner import DrivePlanner
 from vidgen.media.geometry.pinhole import Pinhole
 from vidgen.models.vid2vid.generators.street_hd import catalog
 from vidgen.streets.drawing.backdrops import Backdrop
-from vidgen.streets.library import Library, town
+from vidgen.streets.library import Library, standard_houses, town
 from vidgen.streets.library.light import Light, casts_of
 from vidgen.streets.library.retrieval import Retrieval
-from vidgen.streets.library.shading import shaded_house, shaded_leaves
+from vidgen.streets.library.shading import shaded_leaves
 from vidgen.streets.planning.world.view import View
 from vidgen.streets.textures import seamless
 
 _LIGHT = 0
 """The photo of the library that lights all rendered drives."""
-_HOUSES = tuple(f"house-ahead-{number}" for number in range(catalog.NUM_HOUSES))
-"""These are rendered from the front, so they suit both sides of a street."""
 _OWN_COLOR = 0.5
 """How far a wall keeps its own mean color; the rest is that of its class."""
 _PAINT_GAIN = 1.8
@@ -45,10 +43,10 @@ def texture_samples(library: Library) -> dict[str, np.ndarray]:
     def ground(levels: np.ndarray, name: str) -> np.ndarray:
         return levels.T[..., None] * color_of(name) / town.NEUTRAL
 
-    houses = [wall(shaded_house(town.with_floors(town.pixels(name), 2)), "building") for name in _HOUSES]
+    houses = [wall(standard_houses.picture(number), "building") for number in range(catalog.NUM_HOUSES)]
     road = ground(_asphalt(), "road")
     pictures = {
-        **{f"house-{number}": _with_standard_roof(house) for number, house in enumerate(houses)},
+        **{f"house-{number}": standard_houses.with_standard_roof(house) for number, house in enumerate(houses)},
         "sky": _with_distance(_resized(_sky(library), _texture_sample("sky").width)),
         "foliage": wall(seamless(shaded_leaves(town.pixels("foliage-0"))), "tree"),
         "fence": wall(_first_half(town.pixels("fence-0")), "fence"),
@@ -64,13 +62,6 @@ def texture_samples(library: Library) -> dict[str, np.ndarray]:
         texture_sample.name: _resized(pictures[texture_sample.name], texture_sample.width)
         for texture_sample in catalog.TEXTURE_SAMPLES
     }
-
-
-def _with_standard_roof(house: np.ndarray) -> np.ndarray:
-    """Stretch the roof of a house to the height that the catalog expects."""
-    below_eaves_px = round((catalog.HOUSE_M - catalog.ROOF_M) * town.WALL_TEXELS_PER_M)
-    roof = cv2.resize(house[:-below_eaves_px], (house.shape[1], round(catalog.ROOF_M * town.WALL_TEXELS_PER_M)))
-    return np.vstack([roof, house[-below_eaves_px:]])
 
 
 def _asphalt() -> np.ndarray:

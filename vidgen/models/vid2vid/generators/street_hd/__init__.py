@@ -7,12 +7,13 @@ Read `network` first. It calls the other files in this order:
     camera             finds the camera's motion between two label maps
     walls              carries the texture coordinates of houses, trees and fences along that motion
     ground             does the same for the road, and paints its markings and curbs
-    tracks             follows objects from frame to frame
+    tracks             follows objects from frame to frame, one for each of any `instances`
     track_management   confirms those that last, and are drawn
     background         samples `textures`, with the smooth `outlines` of the road and of trees
-    foreground         predicts `object_coordinates`, from which `layers` draws the objects
+    foreground         predicts `object_coordinates` and fits their `silhouettes` to the labels; `layers` draws them
     decoder            adds shading and soft edges, and predicts the occlusion mask
 
 `catalog` lists what has a texture, and `losses` compares the predictions with the renderer's truth. `model` joins all of it to the
-recurrence and the discriminators, and `steps` to the pipeline that reads ahead. `fast` runs some steps as compiled loops.
+recurrence and the discriminators, and `steps` to the pipeline that reads ahead. `paints` colors single vehicles, and `fast`
+runs some steps as compiled loops.
 """

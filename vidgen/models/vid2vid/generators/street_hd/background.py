@@ -129,26 +129,38 @@ def surfaces_of(classes: Tensor, is_confirmed: Tensor, likeliest: Tensor) -> Ten
     return torch.where(is_kept.view_as(classes), classes, grids.nearest(likeliest, size))
 
 
-def layout_of(scenery: Scenery, shares: Tensor, height: int) -> Layout:
-    """Prepare a background for frames of so many rows, given the shares of its surfaces at half the working size."""
+def columns_of(scenery: Scenery) -> Columns:
+    """Return the plane of each surface in each column of a scenery."""
     lots = Lots(*(values[:, list(_LAYERS)] for values in scenery.lots))
-    width, device = lots.number.shape[2], lots.number.device
-    x, y = grids.middles(width, device), grids.middles(height, device)[:, None] * (height / width)
-    surfaces = torch.arange(len(Surface), device=device)[:, None]
+    x = grids.middles(lots.number.shape[2], lots.number.device)
+    surfaces = torch.arange(len(Surface), device=x.device)[:, None]
     is_house, is_sky = surfaces == Surface.HOUSE, surfaces == Surface.SKY
     width_m, height_m = x.new_tensor(SIZES_M).T[..., None]
     chance = scenery.town[lots.number % walls.NUM_LOTS]
 
     # The sky is a wall at a distance of one meter that only turns with the camera.
     across_m = torch.where(is_sky, scenery.heading + torch.atan(x / FOCAL_LENGTH), lots.across_m)
-    columns = Columns(
+    return Columns(
         texture=torch.where(is_house, (NUM_HOUSES * chance).floor(), x.new_tensor(_TEXTURES)[:, None]),
         across=across_m / width_m + chance * (surfaces == Surface.FOLIAGE),
         step_across=torch.where(is_sky, 0, lots.step_m / width_m),
         at_horizon=(~is_sky * CAMERA_HEIGHT_M / height_m).expand_as(chance),
         scale=torch.where(is_sky, 1 / FOCAL_LENGTH, CAMERA_HEIGHT_M / lots.disparity) / height_m,
     )
-    eaves = _eaves(lots.top_m[:, Surface.HOUSE, None] / HOUSE_M)
+
+
+def on_houses(scenery: Scenery, y: Tensor) -> TextureCoordinates:
+    """Return the coordinates [H,W] that the rows y [H,1] of the first frame would have if all their pixels showed houses."""
+    column = Columns(*(values[0, Surface.HOUSE] for values in columns_of(scenery)))
+    is_house, above_horizon = y.new_ones((), dtype=torch.bool), scenery.camera.horizon[0] - y
+    coordinates = coordinates_on_wall(column, 0.0, is_house, above_horizon, _eaves(scenery)[0], len(column.across))
+    return TextureCoordinates(*torch.broadcast_tensors(column.texture.long(), *coordinates))
+
+
+def layout_of(scenery: Scenery, shares: Tensor, height: int) -> Layout:
+    """Prepare a background for frames of so many rows, given the shares of its surfaces at half the working size."""
+    columns, eaves, width = columns_of(scenery), _eaves(scenery), scenery.lots.number.shape[2]
+    y = grids.middles(height, shares.device)[:, None] * (height / width)
     above_horizon = scenery.camera.horizon - y
     fringe_px = sum(_FRINGE * wave**0.7 * width * torch.sin(math.tau * above_horizon / wave) for wave in _FRINGE_WAVES)
     rows = ground.rows_of(y, width, scenery.road, scenery.camera)
@@ -203,7 +215,12 @@ def lit(color: Values, gain: Values) -> Values:
 
 def leaf_level(textures: Textures) -> Tensor:
     """Return the mean green of the foliage, from 0 to 2."""
-    return 1 + textures.mean_colors()[1, _TEXTURES[Surface.FOLIAGE]]
+    return 1 + mean_color(textures, Surface.FOLIAGE)[1]
+
+
+def mean_color(textures: Textures, surface: Surface) -> Tensor:
+    """Return that of a surface's texture, [3] in -1..1."""
+    return textures.mean_colors()[:, _TEXTURES[surface]]
 
 
 def coordinates_of(surfaces: Tensor, layout: Layout) -> TextureCoordinates:
@@ -251,6 +268,7 @@ def coordinates_on_ground(
 
 def disparity_of(surfaces: Tensor, scenery: Scenery, of_poles: Tensor, frame_height: float) -> Tensor:
     """Return the disparity with which surfaces [N,h,w] are drawn, given that of the poles [N,h,w]."""
+    surfaces = surfaces.long()
     _, y = grids.positions(surfaces, frame_height)
     columns = scenery.lots.disparity
     of_walls = grids.nearest(columns, (columns.shape[1], surfaces.shape[2])).gather(1, surfaces.new_tensor(_LAYERS)[surfaces])
@@ -260,11 +278,12 @@ def disparity_of(surfaces: Tensor, scenery: Scenery, of_poles: Tensor, frame_hei
 
 def is_one_of(surfaces: Tensor, wanted: tuple[Surface, ...]) -> Tensor:
     """Return the mask of some surfaces in a map."""
-    return torch.tensor([surface in wanted for surface in Surface], device=surfaces.device)[surfaces]
+    return torch.tensor([surface in wanted for surface in Surface], device=surfaces.device)[surfaces.long()]
 
 
-def _eaves(top: Tensor) -> Tensor:
+def _eaves(scenery: Scenery) -> Tensor:
     """Return where the roof of a house begins: above a whole number of floors, except while that number changes."""
+    top = scenery.lots.top_m[:, _LAYERS[Surface.HOUSE], None] / HOUSE_M
     floors = ((top - ROOF - REPEATED_FLOOR) / FLOOR).clamp(min=0) + 0.5
     whole = floors.floor()
     return REPEATED_FLOOR + FLOOR * (whole + ((floors - whole - 1) / _FLOOR_CHANGE + 1).clamp(min=0))

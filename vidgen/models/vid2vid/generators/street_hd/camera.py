@@ -13,13 +13,16 @@ Source: learned weights in a least-squares layer: Tang and Tan, "BA-Net: Dense B
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import NamedTuple
 
 import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from flow.warp import in_frame
+from flow.warp import in_frame, is_plain_inference
+from vidgen.models.kernels.formulas import Values, jitable, maximum
+from vidgen.models.networks import planes
 from vidgen.models.networks.warps import warp_bilinear
 from vidgen.models.vid2vid.generators.street_hd import grids
 from vidgen.models.vid2vid.generators.street_hd.catalog import CAMERA_HEIGHT_M, FOCAL_LENGTH, NUM_CLASSES, Group, Surface
@@ -40,6 +43,7 @@ _STRIDES = (4, 4, 2, 2, 1, 1)
 """The cells that each Gauss-Newton step joins. Coarse outlines find each other from farther away."""
 _DAMPING = (2e-3, 1.0, 10.0)
 """The precision with which speed, yaw and pitch are held where the maps have no outlines."""
+_SQUARED_FOCAL_LENGTH = FOCAL_LENGTH**2
 _MAX_SPEED = 3.0
 MIN_GROWTH = 0.5
 """These two keep the flow finite for unrelated maps, such as those on both sides of a cut."""
@@ -77,11 +81,17 @@ class Camera(NamedTuple):
 
     def basis(self, x: Tensor, y: Tensor, disparity: Tensor) -> Tensor:
         """Return the flows of a unit of speed, of yaw and of pitch near the present speed; [N,3,2,h,w]."""
-        nearing = disparity / (1 + self.speed.detach() * disparity).clamp(min=MIN_GROWTH)
-        zero = torch.zeros_like(nearing)
-        by_speed = nearing * (self.aside - x), nearing * (self.horizon - y)
-        by_yaw = zero + 1 + (x / FOCAL_LENGTH) ** 2, x * (y - self.horizon) / FOCAL_LENGTH**2
-        return torch.stack([*by_speed, *by_yaw, zero, zero + 1], dim=1).unflatten(1, (3, 2))
+        units = flows_of_units(self._replace(speed=self.speed.detach()), x, y, disparity)
+        return torch.stack(units, dim=1).unflatten(1, (3, 2))
+
+
+@jitable
+def flows_of_units(camera: Camera, x: Values, y: Values, disparity: Values) -> tuple[Values, ...]:
+    """Return the six maps of `Camera.basis`."""
+    nearing = disparity / maximum(1.0 + camera.speed * disparity, MIN_GROWTH)
+    zero, tangent = 0.0 * nearing, x / FOCAL_LENGTH
+    by_yaw = zero + 1.0 + tangent * tangent, zero + x * (y - camera.horizon) / _SQUARED_FOCAL_LENGTH
+    return nearing * (camera.aside - x), nearing * (camera.horizon - y), by_yaw[0], by_yaw[1], zero, zero + 1.0
 
 
 class Fit(NamedTuple):
@@ -116,20 +126,22 @@ def fit_motion(
     expected: Camera,
     precision: Tensor,
     frame_height: float,
+    linearize: Callable[[Tensor, Camera, float], tuple[Tensor, Tensor, Tensor]] | None = None,
 ) -> Fit:
     """Find the motion that aligns the `outlines` of two frames.
 
     Args:
         disparity, trust: of the second frame, [N,1,h,w].
         expected: its vanishing point, and the motion to start from. The result stays near that speed with some `precision` [N].
+        linearize: takes the place of `normal_equations`.
     """
     camera, start = expected, torch.cat(expected[2:], dim=1)
     prior = torch.diag_embed(now.new_tensor(_DAMPING) + precision[:, None] * now.new_tensor([1.0, 0.0, 0.0]))
     maps = torch.cat([before, now, disparity, trust], dim=1).contiguous()
-    levels = {stride: F.avg_pool2d(maps, stride) if stride > 1 else maps for stride in set(_STRIDES)}
+    levels = {stride: planes.shrink(maps, stride) if stride > 1 else maps for stride in set(_STRIDES)}
     for number, stride in enumerate(_STRIDES, start=1):
         level = levels[stride] if number == len(_STRIDES) else levels[stride].detach()
-        matrix, right_side, mismatch = normal_equations(level, camera, frame_height)
+        matrix, right_side, mismatch = (linearize or normal_equations)(level, camera, frame_height)
         present = torch.cat(camera[2:], dim=1).detach()
         motion = _solve(stride**2 * matrix + prior, stride**2 * (matrix @ present + right_side) + prior @ start)
         motion = motion.clamp(-_MAX_SPEED, _MAX_SPEED)
@@ -164,6 +176,8 @@ def normal_equations(level: Tensor, camera: Camera, frame_height: float) -> tupl
 
 def _solve(matrix: Tensor, right_side: Tensor) -> Tensor:
     """Solve three damped normal equations by Gauss-Jordan elimination, since ONNX has no solver; [N,3]."""
+    if is_plain_inference() and matrix.is_cpu:
+        return torch.linalg.solve_ex(matrix, right_side).result[..., 0]
     rows = list(torch.cat([matrix, right_side], dim=2).unbind(1))
     for index in range(len(rows)):
         pivot = rows[index] / rows[index][:, index, None].clamp(min=min(_DAMPING))

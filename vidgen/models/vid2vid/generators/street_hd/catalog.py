@@ -137,6 +137,13 @@ class Family(IntEnum):
     PLATE = 2
 
 
+FAMILY_OF_CLASS = {
+    **dict.fromkeys((Group.CAR, Group.TRUCK, Group.BUS), Family.VEHICLE),
+    **dict.fromkeys((Group.PERSON, Group.CYCLE, RIDER), Family.FIGURE),
+    **dict.fromkeys((Group.SIGN, Group.LIGHT), Family.PLATE),
+}
+
+
 class Kind(NamedTuple):
     """Objects that their outlines tell apart from others.
 
@@ -178,6 +185,15 @@ KIND_NAMES = tuple(kind.name for kind in KINDS)
 FIRST_STYLES = tuple(itertools.accumulate((kind.num_styles for kind in KINDS[:-1]), initial=0))
 STYLE_KINDS = tuple(number for number, kind in enumerate(KINDS) for _ in range(kind.num_styles))
 """Styles are numbered through all kinds. These two give the first style of each kind, and the kind of each style."""
+VEHICLE_SHAPES = {
+    "car": ("hatchback", "compact", "minivan", "suv", "wagon"),
+    "van": ("van",),
+    "truck": ("box truck",),
+    "bus": ("city bus",),
+}
+"""The renderer's mesh for each style of each kind."""
+END_DENSITY = 1.6
+"""The front and the rear of a round object have this many times as many texels to the meter as its sides."""
 
 CROP = (-0.62, -0.56, 0.62, 0.68)
 """The part of the cylinder in which an object is drawn with its shadow: left, top, right and bottom, in sides of its box."""

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import math
+from typing import NamedTuple
 
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from vidgen.models.vid2vid.generators.street_hd import fast, grids
+from vidgen.models.networks.layers import without_autocast
+from vidgen.models.vid2vid.generators.street_hd import fast, grids, silhouettes
 from vidgen.models.vid2vid.generators.street_hd.camera import Camera
 from vidgen.models.vid2vid.generators.street_hd.catalog import (
     CROP,
@@ -20,6 +22,7 @@ from vidgen.models.vid2vid.generators.street_hd.catalog import (
     PAINTS,
     USUAL_PAINTS,
 )
+from vidgen.models.vid2vid.generators.street_hd.geometry import families_of
 from vidgen.models.vid2vid.generators.street_hd.layers import Sheet
 from vidgen.models.vid2vid.generators.street_hd.object_coordinates import (
     ObjectCoordinateNetwork,
@@ -30,7 +33,9 @@ from vidgen.models.vid2vid.generators.street_hd.object_coordinates import (
     turn_of,
 )
 from vidgen.models.vid2vid.generators.street_hd.perception import SceneEstimate
-from vidgen.models.vid2vid.generators.street_hd.track_management import ConfirmedTracks
+from vidgen.models.vid2vid.generators.street_hd.silhouettes import Fit
+from vidgen.models.vid2vid.generators.street_hd.track_management import NUM_FIELDS, ConfirmedTracks
+from vidgen.models.vid2vid.generators.street_hd.tracks import NUM_TRACKS
 
 _MAX_ANGLE = 1.2
 """Radians from the middle of the frame; no frame reaches further."""
@@ -40,6 +45,23 @@ _THICKENING_CELLS = 0.35
 """No cell lies wholly inside the tire of a bicycle, which would vanish without this."""
 _STRIDING = (0.25, 0.6)
 """A figure stands below the first of these probabilities that it strides, and swings fully above the second."""
+
+
+class Cast(NamedTuple):
+    """The objects of N frames, as the next frames need them.
+
+    Attributes:
+        fits: [N,K,silhouettes.NUM_FIELDS], for at least those of the first rows that are drawn.
+    """
+
+    confirmed: ConfirmedTracks
+    fits: Tensor
+
+    @classmethod
+    def empty(cls, device: torch.device | None = None) -> Cast:
+        """Return that before the first frame of one video."""
+        table = torch.zeros(1, NUM_TRACKS, NUM_FIELDS, device=device)
+        return cls(ConfirmedTracks.of_table(table), table.new_zeros(1, NUM_TRACKS, silhouettes.NUM_FIELDS))
 
 
 class Foreground(nn.Module):
@@ -55,25 +77,39 @@ class Foreground(nn.Module):
         self.places = ObjectCoordinateNetwork()  # model files store its weights under this name
         self.textures = object_textures()
 
-    def forward(self, confirmed: ConfirmedTracks, estimate: SceneEstimate, chances: Tensor, size: tuple[int, int]) -> Sheet:
-        """Predict the coordinates of the objects of N frames of this (height, width).
+    def forward(
+        self, confirmed: ConfirmedTracks, before: Cast, estimate: SceneEstimate, maps: silhouettes.Maps, chances: Tensor
+    ) -> tuple[Sheet, Cast]:
+        """Predict the coordinates of the objects of N frames, and fit them to their labels.
 
         Args:
             chances: [NUM_IDENTITIES,2] in 0..1, the random numbers that choose the style and the paint of each identity.
         """
-        confirmed, horizon = _in_use(confirmed), estimate.camera.horizon
-        objects = objects_of(confirmed, chances)
+        everyone, confirmed, horizon, size = confirmed, _in_use(confirmed), estimate.camera.horizon, maps.labels.shape[1:]
+        with without_autocast(horizon):
+            last_fit, is_known = _fits_of(confirmed, before, estimate.is_new)
+        expected = confirmed._replace(box=last_fit.moved(confirmed.box))
+        objects = objects_of(expected, chances)
         grid = _grid_of_crops(objects.box, horizon, size[0] / size[1])
-        (outline,) = _in_crops(estimate.figures, grid)
-        crops = fast.crops_of(self.places, objects, outline[:, None] * self.follows_outlines)
+        outline = _in_crops(estimate.figures, grid)[0] if self.follows_outlines else grid.new_zeros(len(objects.box), *CROP_SIZE)
+        crops = fast.crops_of(self.places, objects, outline[:, None])
+        is_thin = of_kinds(objects.style, [kind.is_thin for kind in KINDS])[:, None, None]
+        turn = turn_of(objects)[:, None, None]
+        crops = crops._replace(across=crops.across + turn, distance=crops.distance + _THICKENING_CELLS * is_thin)
 
-        # An object is whole, except where the network sees scenery that is nearer.
+        # Where the network sees scenery that is nearer, that hides the object, and does not move its box.
         is_scenery, log_disparity = _in_crops(estimate.occluders, grid)
         is_nearer = log_disparity - confirmed.disparity.clamp(min=1e-6).log().view(-1, 1, 1)
         is_hidden = torch.minimum(is_scenery - 0.5, is_nearer * _GATE_CELLS)
-        is_thin = of_kinds(objects.style, [kind.is_thin for kind in KINDS])[:, None, None]
-        distance = torch.minimum(crops.distance + _THICKENING_CELLS * is_thin, -_GATE_CELLS * is_hidden)
-        crops = crops._replace(across=crops.across + turn_of(objects)[:, None, None], distance=distance)
+        with without_autocast(grid):
+            evidence = silhouettes.evidence_of(maps, expected, grid)
+            fit = silhouettes.refitted(last_fit, is_known, crops.distance, torch.where(is_hidden > 0, evidence.relu(), evidence))
+            crops = silhouettes.outlined(crops, fit, families_of(confirmed.kind).flatten(0, 1))
+        crops = crops._replace(distance=torch.minimum(crops.distance, -_GATE_CELLS * is_hidden))
+        box = fit.moved(confirmed.box)
+        box_before = torch.where(is_known.view(len(box), -1, 1), last_fit.moved(confirmed.box_before), box)
+        confirmed = confirmed._replace(box=box, box_before=box_before)
+        objects = objects._replace(box=torch.cat([box[..., :2], box[..., 2:].exp()], dim=2).flatten(0, 1))
 
         # How fast the coordinates change from pixel to pixel chooses the mipmaps.
         left, top, right, bottom = CROP
@@ -81,10 +117,11 @@ class Foreground(nn.Module):
         cells_px = objects.box[:, 2:] * FOCAL_LENGTH * size[1] * sides_per_cell
         step_across = F.pad(crops.across.diff(dim=2), (1, 0)).abs() / cells_px[:, 0, None, None]
         step_down = F.pad(crops.down.diff(dim=1), (0, 0, 1, 0)).abs() / cells_px[:, 1, None, None]
-        maps = torch.stack([*crops, step_across, step_down]).flatten(1, 2)[None]
+        fields = torch.stack([*crops, step_across, step_down]).flatten(1, 2)[None]
         cell_px = (cells_px[:, 0] * cells_px[:, 1]).sqrt()
         motions = _motions(confirmed, estimate.camera).flatten(0, 1)
-        return Sheet(objects, confirmed.is_drawn.flatten(), maps, cell_px, horizon, motions)
+        sheet = Sheet(objects, confirmed.is_drawn.flatten(), fields, cell_px, horizon, motions)
+        return sheet, Cast(everyone, fit.table.unflatten(0, (len(horizon), -1)))
 
 
 def objects_of(confirmed: ConfirmedTracks, chances: Tensor) -> Objects:
@@ -110,6 +147,16 @@ def _in_use(confirmed: ConfirmedTracks) -> ConfirmedTracks:
         return confirmed
     count = max(1, int(confirmed.is_drawn.sum(1).max()))
     return ConfirmedTracks(*(field[:, :count] for field in confirmed))
+
+
+def _fits_of(confirmed: ConfirmedTracks, before: Cast, is_new: Tensor) -> tuple[Fit, Tensor]:
+    """Return the fit that each object of a batch had in the previous frame, and whether it had one."""
+    identity, was_drawn = (
+        field[:, : before.fits.shape[1]].transpose(1, 2) for field in (before.confirmed.identity, before.confirmed.is_drawn)
+    )
+    is_same = (confirmed.identity == identity) & (was_drawn > 0) & ~is_new[:, None, None]
+    fits = is_same.to(before.fits.dtype) @ before.fits
+    return Fit.of_table(fits.flatten(0, 1)), is_same.any(2).flatten()
 
 
 def _motions(confirmed: ConfirmedTracks, camera: Camera) -> Tensor:

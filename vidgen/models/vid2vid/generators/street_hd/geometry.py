@@ -18,6 +18,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from flow.warp import in_frame
+from vidgen.models.networks import planes
 from vidgen.models.networks.fast_convolution import convolved
 from vidgen.models.networks.layers import beside
 from vidgen.models.networks.optional import OptionalConv2d
@@ -34,6 +35,7 @@ from vidgen.models.vid2vid.generators.street_hd.catalog import (
     Group,
     Surface,
 )
+from vidgen.models.vid2vid.generators.street_hd.instances import counted
 
 SLOPE = 0.1
 _WIDTHS = (32, 64, 96, 128)
@@ -63,24 +65,30 @@ class Labels(NamedTuple):
         shares: see `grids.class_shares`, [N,NUM_CLASSES,2h,2w].
         cells: the same in whole cells, [N,NUM_CLASSES,h,w].
         seams, riders: see `grids.seams_between`, and the share of riders; [N,1,h,w].
+        instances: see `instances.counted`, [N,4h,4w].
     """
 
     shares: Tensor
     cells: Tensor
     seams: Tensor
     riders: Tensor
+    instances: Tensor | None
 
     @classmethod
     def of(cls, classes: Tensor, instances: Tensor | None = None) -> Labels:
         """Reduce maps of the catalog's classes at the working size, int64 [N,H,W], and perhaps maps of instances at any size."""
         is_rider = classes == RIDER
         shares = grids.class_shares(torch.where(is_rider, Group.PERSON, classes), CELL_PX // 2)
-        riders = F.avg_pool2d(is_rider[:, None].float(), CELL_PX)
+        riders = planes.shrink(is_rider[:, None].float(), CELL_PX)
+        if instances is not None:
+            instances = grids.nearest(instances, classes.shape[1:]).contiguous()
+            if not torch.compiler.is_compiling() and not instances.any():  # an exported graph has no branches
+                instances = None
         if instances is None:
             seams = torch.zeros_like(riders)
         else:
-            seams = grids.seams_between(grids.nearest(instances, classes.shape[1:]), classes >= len(Surface))
-        return cls(shares, F.avg_pool2d(shares, 2), seams, riders)
+            seams = grids.seams_between(instances, classes >= len(Surface))
+        return cls(shares, F.avg_pool2d(shares, 2), seams, riders, None if instances is None else counted(classes, instances))
 
     @property
     def objects(self) -> Tensor:

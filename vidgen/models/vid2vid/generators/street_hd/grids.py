@@ -6,11 +6,14 @@ import functools
 from collections.abc import Callable, Sequence
 from typing import ParamSpec
 
+import numpy as np
 import torch
 from torch import Tensor
 from torch.nn import functional as F
 
 from flow.warp import is_plain_inference
+from vidgen.models.kernels import choice
+from vidgen.models.kernels.loops import Kernel
 from vidgen.models.networks import planes
 from vidgen.models.vid2vid.generators.street_hd.catalog import CELL_PX, FOCAL_LENGTH, NUM_CLASSES, WORKING_WIDTH
 
@@ -103,12 +106,28 @@ def resized(maps: Tensor, size: Sequence[int]) -> Tensor:
 
 
 def class_shares(classes: Tensor, side: int, num_classes: int = NUM_CLASSES) -> Tensor:
-    """Return the share of each class in each square of `side` pixels of maps int64 [N,H,W]; [N,num_classes,H/side,W/side]."""
+    """Return the share of each class in each square of `side` pixels of maps [N,H,W]; [N,num_classes,H/side,W/side]."""
     count, height, width = classes.shape
+    if classes.is_cpu and choice.can_take(torch.empty(0)):
+        shares = torch.zeros(count, height // side, width // side, num_classes)
+        for own, target in zip(classes.to(torch.uint8), shares, strict=True):
+            _count(own, side, target)
+        return shares.permute(0, 3, 1, 2)
     entries = (classes + _first_entries(height, width, side, num_classes, classes.device)).flatten(1)
     shares = torch.zeros(count, (height // side) * (width // side) * num_classes, device=classes.device)
     shares.scatter_add_(1, entries, shares.new_full((1, 1), side**-2).expand_as(entries))
     return shares.view(count, height // side, width // side, num_classes).permute(0, 3, 1, 2)
+
+
+@Kernel
+def _count(rows: tuple[int, int], classes: np.ndarray, side: int, shares: np.ndarray) -> None:
+    num_rows, num_columns, num_classes = shares.shape
+    share = 1.0 / np.float32(side * side)
+    for row in range(rows[0], num_rows, rows[1]):
+        for line in classes[side * row : side * (row + 1)]:
+            for offset in range(side):
+                for column in range(num_columns):
+                    shares[row, column, min(line[np.uint32(side * column + offset)], np.uint8(num_classes - 1))] += share
 
 
 @constant

@@ -11,7 +11,7 @@ from typing import NamedTuple
 import torch
 from torch import Tensor
 
-from vidgen.models.kernels.formulas import Values, clamp, jitable, lerp, maximum, minimum, remainder, rounded, where
+from vidgen.models.kernels.formulas import Values, clamp, jitable, maximum, minimum, remainder, rounded, where
 from vidgen.models.vid2vid.generators.street_hd.camera import Camera
 from vidgen.models.vid2vid.generators.street_hd.catalog import CAMERA_HEIGHT_M, FOCAL_LENGTH, LANE_M, LINES, MIN_DISPARITY
 
@@ -23,9 +23,7 @@ _BEND_M = 50.0
 """Beyond this distance, the road is taken to be straight."""
 LINE_M, DASH_M, DASH_PERIOD_M = 0.14, 3.0, 8.0
 _LINES = tuple(map(float, LINES))
-NUM_MARKINGS = len(LINES) + 1
-"""The lane markings, and the crossings."""
-CROSSING_M, CROSSING_PERIOD_M, ZEBRA_M = 4.0, 128.0, 0.5
+NUM_MARKINGS = len(LINES)
 EDGE_LINE_M = -0.42
 """Where a solid line runs along the edge of a road that has lanes."""
 CURB_M = 0.11
@@ -68,20 +66,18 @@ class Road(NamedTuple):
     @property
     def paint(self) -> Paint:
         """What `markings` needs of it."""
-        of_lines, of_crossings = self.opacities[:, None].split([len(LINES), 1], dim=2)
-        of_edges = of_lines.amax(2, keepdim=True)
-        return Paint(self.along_m, self.aside_m, self.line_m, of_lines.split(1, dim=2), of_edges, of_crossings)
+        of_lines = self.opacities[:, None]
+        return Paint(self.along_m, self.aside_m, self.line_m, of_lines.split(1, dim=2), of_lines.amax(2, keepdim=True))
 
 
 class Paint(NamedTuple):
-    """Where the markings of a `Road` lie, and the opacities of its `LINES`, its edge lines and its crossings; [N,1,1] each."""
+    """Where the markings of a `Road` lie, and the opacities of its `LINES` and its edge lines; [N,1,1] each."""
 
     along_m: Values
     aside_m: Values
     line_m: Values
     of_lines: tuple[Values, ...]
     of_edges: Values
-    of_crossings: Values
 
 
 class Rows(NamedTuple):
@@ -162,7 +158,7 @@ def ground_at(rows: Rows, x: Values) -> Ground:
 
 @jitable
 def markings(ground: Ground, paint: Paint, edge_m: Values) -> Values:
-    """Return the share of each pixel that dashed lines, edge lines and crossings cover, given its meters beyond the road's edge."""
+    """Return the share of each pixel that dashed lines and edge lines cover, given its meters beyond the road's edge."""
     lanes = (ground.across_m - paint.line_m) / LANE_M
     nearest = clamp(rounded(lanes), _LINES[0], _LINES[-1])
     opacity = paint.of_lines[0]
@@ -173,10 +169,7 @@ def markings(ground: Ground, paint: Paint, edge_m: Values) -> Values:
     dashes = opacity * on_line * _stripes(along_m, DASH_M, DASH_PERIOD_M, ground.step_along_m)
 
     edges = paint.of_edges * _covered(edge_m - EDGE_LINE_M, LINE_M, ground.step_across_m)
-    is_crossing = paint.of_crossings * _stripes(along_m, CROSSING_M, CROSSING_PERIOD_M, ground.step_along_m)
-    zebra = _stripes(ground.across_m + paint.aside_m, ZEBRA_M, 2.0 * ZEBRA_M, ground.step_across_m)
-    is_inside = edge_m < EDGE_LINE_M
-    return lerp(maximum(where(is_inside, dashes, 0.0), edges), where(is_inside, zebra, 0.0), is_crossing)
+    return maximum(where(edge_m < EDGE_LINE_M, dashes, 0.0), edges)
 
 
 @jitable

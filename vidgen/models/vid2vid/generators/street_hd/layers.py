@@ -31,11 +31,19 @@ BOTTOM = 0.999
 
 
 class Covered(NamedTuple):
-    """N frames with their objects: the image [N,3,H,W], its flow [N,2,H,W], and the opacity [N,1,H,W] of objects and shadows."""
+    """N frames with their objects.
+
+    Attributes:
+        image, flow: [N,3,H,W] and [N,2,H,W].
+        opacity, cover: [N,1,H,W], of the objects with their shadows, and without.
+        owners: uint8 [N,1,H,W], 1 more than the row of the object that shows most in each pixel; 0 where none has any cover.
+    """
 
     image: Tensor
     flow: Tensor
     opacity: Tensor
+    cover: Tensor
+    owners: Tensor
 
 
 class Sheet(NamedTuple):
@@ -86,20 +94,30 @@ def draw(textures: Textures | None, sheet: Sheet, surfaces: Tensor, image: Tenso
     # Lay the layers over one another, from far to near, with colors that are multiplied by their opacity.
     behind = _in_blocks(surfaces)
     x, y = (_in_blocks(one.expand(count, height, width)) for one in grids.positions(surfaces, height / width))
-    canvas = angles.new_zeros(7, *angles.shape)
+    canvas = angles.new_zeros(8, *angles.shape)
     for depth in range(NUM_LAYERS, 0, -1):
-        is_used, owners = (depths == depth).float().max(1)
+        is_used, rows = (depths == depth).float().max(1)
         blocks = _chosen(is_used.flatten())
-        owners = (first_objects + owners).flatten()[blocks]
+        owners = (first_objects + rows).flatten()[blocks]
         pixels = _pixels(textures, sheet, owners, angles[blocks], drops[blocks], behind[blocks])
         colors, opacity, cover = (pixels * is_used.flatten()[blocks, None]).split([3, 1, 1])
         motion = cover * torch.stack(flow_at((width * sheet.motions[owners, None]).unbind(-1), x[blocks], y[blocks]))
-        light, moving = canvas[:, blocks].split([4, 3])
+        light, moving, last_owners = canvas[:, blocks].split([4, 3, 1])
         both = over(torch.cat([colors, opacity]), light, opacity), over(torch.cat([motion, cover]), moving, cover)
-        canvas = canvas.index_copy(1, blocks, torch.cat(both))
+        shown = torch.where(prevails(cover, moving[2:]), 1 + rows.flatten()[blocks, None], last_owners)
+        canvas = canvas.index_copy(1, blocks, torch.cat([*both, shown]))
 
-    colors, opacity, motion, cover = _out_of_blocks(canvas, (count, height, width)).split([3, 1, 2, 1], dim=1)
-    return Covered(over(colors, image + 1, opacity) - 1, over(motion, flow, cover), opacity)
+    colors, opacity, motion, cover, shown = _out_of_blocks(canvas, (count, height, width)).split([3, 1, 2, 1, 1], dim=1)
+    return Covered(over(colors, image + 1, opacity) - 1, over(motion, flow, cover), opacity, cover, shown.to(torch.uint8))
+
+
+def distances_at(sheet: Sheet, angles: Tensor, drops: Tensor) -> Tensor:
+    """Return the pixels by which P places [N,1,P] on the cylinder lie inside each object, [N,K,P]; -inf outside of its crop."""
+    across, down = in_crop(sheet.objects.box.view(len(angles), -1, 1, 4).unbind(-1), angles, drops)
+    owners = torch.arange(len(sheet.opacity), device=drops.device)[:, None]
+    crop = Crops(*_sampled(sheet.maps, owners, across.flatten(0, 1), down.flatten(0, 1))[: len(Crops._fields)])
+    is_in_crop = torch.maximum((across - 0.5).abs(), (down - 0.5).abs()) < 0.5
+    return torch.where(is_in_crop, (crop.distance * sheet.cell_px[:, None]).view_as(across), -torch.inf)
 
 
 def _pixels(textures: Textures | None, sheet: Sheet, owners: Tensor, angles: Tensor, drops: Tensor, behind: Tensor) -> Tensor:
@@ -148,6 +166,12 @@ def over(front: Values, back: Values, opacity: Values) -> Values:
     Source: Porter and Duff, "Compositing Digital Images", SIGGRAPH 1984.
     """
     return front + back * (1.0 - opacity)
+
+
+@jitable
+def prevails(cover: Values, cover_behind: Values) -> Values:
+    """Tell whether more of an object shows in a pixel than of the objects behind it."""
+    return cover > cover_behind * (1.0 - cover)
 
 
 @jitable

@@ -25,6 +25,7 @@ from vidgen.models.networks.warps import warp_bicubic
 from vidgen.models.translators.base import Networks
 from vidgen.models.vid2vid.generators.street_hd import catalog, decoder, grids, losses, perception, steps, track_management, tracks
 from vidgen.models.vid2vid.generators.street_hd.catalog import CLIPS, MISTAKES, OBJECT_CROPS, SEQUENCES, TEXTURE_VIEWS
+from vidgen.models.vid2vid.generators.street_hd.foreground import Cast
 from vidgen.models.vid2vid.generators.street_hd.layers import BLOCK_PX
 from vidgen.models.vid2vid.generators.street_hd.network import Picture, StreetNetwork
 from vidgen.models.vid2vid.generators.street_hd.perception import Memory
@@ -96,7 +97,7 @@ class StreetHdModel(Vid2Vid):
     def first_memory(self, size: tuple[int, int]) -> dict[str, Tensor]:
         # The tracks lie beside the confirmed ones.
         both = torch.zeros(1, tracks.NUM_TRACKS, tracks.NUM_FIELDS + track_management.NUM_FIELDS)
-        return {**perception.first_memory(size), "tracks": both, "town": torch.zeros(1, 1)}
+        return {**perception.first_memory(size), "tracks": both, "fits": Cast.empty().fits, "town": torch.zeros(1, 1)}
 
     def steps(self, look_ahead: int, fps: float) -> StreetSteps:
         return StreetSteps(self.network, look_ahead, 1 / fps, self.fixed_mask)
@@ -119,14 +120,15 @@ class StreetHdModel(Vid2Vid):
         if clean is not None:
             picture, extras = Picture(*(part.clone() for part in picture)), {"clean": clean.clone()}
 
-        assert scene.confirmed is not None
+        assert scene.cast is not None
         blending = self.network.blending(picture, inputs.previous, self.fixed_mask)
         foreground = (picture.image - (1 - picture.opacity) * picture.background) / picture.opacity.clamp(min=1e-4)
         extras |= {"background": picture.background, "foreground": foreground, "opacity": picture.opacity}
         extras |= {"surfaces": picture.surfaces, "disparity": picture.disparity, "mask_logits": blending.mask_logits}
         extras |= {"image": picture.image, "gains": picture.gains, "chances": scene.chances[None]}
-        both = torch.cat([scene.estimate.tracks.table, scene.confirmed.table], dim=2)
-        memory = {**scene.estimate.memory, "tracks": both, "town": town, **scene.report}
+        both = torch.cat([scene.estimate.tracks.table, scene.cast.confirmed.table], dim=2)
+        fits = F.pad(scene.cast.fits, (0, 0, 0, tracks.NUM_TRACKS - scene.cast.fits.shape[1]))
+        memory = {**scene.estimate.memory, "tracks": both, "fits": fits, "town": town, **scene.report}
         extras |= {_MEMORY + name: value for name, value in inputs.memory.items() if name != "is_hit"}
         mask = grids.resized(blending.mask, picture.image.shape[2:])
         past = decoder.past_of(picture.image, inputs.previous, picture.flow)
@@ -142,7 +144,8 @@ class StreetHdModel(Vid2Vid):
             labels, inputs.now.get("instances"), {**inputs.memory, "tracks": followed}, is_first, chances
         )
         scene = Scene(labels, chances, estimate, inputs.now.get("brush"))
-        return steps.decided([scene], ConfirmedTracks.of_table(before), look_ahead=0, interval_s=_USUAL_INTERVAL_S)
+        cast = Cast(ConfirmedTracks.of_table(before), inputs.memory["fits"])
+        return steps.decided(self.network, [scene], cast, look_ahead=0, interval_s=_USUAL_INTERVAL_S)
 
     def explain(self, condition: Condition, output: Output) -> dict[str, Tensor]:
         """Draw the last frame again, from the memory that it began with."""

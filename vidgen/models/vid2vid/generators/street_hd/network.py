@@ -2,7 +2,7 @@
 
     label map ─► perceive ─► camera, walls, road ─► texture coordinates ─► textures ─► shading ─► background ─┐
        memory ────►│                                                                                          ├─► picture, flow
-                   └─► tracks ─► track management ─► object coordinates ─► textures ─► foreground ────────────┘      │
+                   └─► tracks ─► track management ─► object coordinates ─► silhouettes ─► textures ───────────┘      │
         later tracks, if any ───────┘                                                           previous frame ─► blend ─► frame
 
 `forward` takes these steps for one frame. From a file, `vidgen.inference.pipeline` runs them at once for different frames. The
@@ -22,10 +22,11 @@ from flow.warp import in_frame
 from vidgen.models.networks.layers import without_autocast
 from vidgen.models.vid2vid.generators.street_hd import background, decoder, fast, grids, layers, outlines, perception, tracks
 from vidgen.models.vid2vid.generators.street_hd.catalog import CELL_PX, TEXTURE_SAMPLE_HEIGHT, TEXTURE_SAMPLES, Group, Surface
-from vidgen.models.vid2vid.generators.street_hd.foreground import Foreground
+from vidgen.models.vid2vid.generators.street_hd.foreground import Cast, Foreground
 from vidgen.models.vid2vid.generators.street_hd.geometry import GeometryNetwork, Labels
 from vidgen.models.vid2vid.generators.street_hd.layers import Sheet
 from vidgen.models.vid2vid.generators.street_hd.perception import Memory, SceneEstimate
+from vidgen.models.vid2vid.generators.street_hd.silhouettes import Maps
 from vidgen.models.vid2vid.generators.street_hd.textures import Textures
 from vidgen.models.vid2vid.generators.street_hd.track_management import ConfirmedTracks
 
@@ -39,9 +40,9 @@ class Picture(NamedTuple):
     Attributes:
         image, background: with the objects, and without them.
         flow: [N,2,H,W], pixels into the previous frame.
-        opacity: [N,1,H,W], of the objects and their shadows.
-        surfaces: int64 [N,H,W], of the background.
-        gains: see `decoder.Shading`.
+        opacity, cover, owners: see `layers.Covered`.
+        surfaces: [N,H,W], of the background.
+        gains, softness: see `decoder.Shading`.
         disparity, features, hints: at half the working size; see `decoder.MaskNetwork`.
         is_new: bool [N], True where a shot begins.
     """
@@ -50,8 +51,11 @@ class Picture(NamedTuple):
     background: Tensor
     flow: Tensor
     opacity: Tensor
+    cover: Tensor
+    owners: Tensor
     surfaces: Tensor
     gains: Tensor
+    softness: Tensor
     disparity: Tensor
     features: Tensor
     hints: Tensor
@@ -110,11 +114,21 @@ class StreetNetwork(nn.Module):
         )
 
     def surfaces(self, labels: Tensor, estimate: SceneEstimate) -> Tensor:
-        """Choose the surface of each pixel of the background, int64 [N,H,W]."""
+        """Choose the surface of each pixel of the background, [N,H,W]."""
         return fast.surfaces_of(self.classes, labels, estimate.is_confirmed, estimate.likeliest)
 
-    def forward(self, surfaces: Tensor, estimate: SceneEstimate, confirmed: ConfirmedTracks, chances: Tensor) -> Picture:
-        """Draw the background and the objects of one frame of N videos."""
+    def objects(
+        self, labels: Tensor, estimate: SceneEstimate, confirmed: ConfirmedTracks, before: Cast, chances: Tensor
+    ) -> tuple[Sheet, Cast]:
+        """Shape the objects of one frame of N videos, within the outlines of their labels."""
+        maps = Maps(labels, self.classes, estimate.instances)
+        found: tuple[Sheet, Cast] = self.foreground(confirmed, before, estimate, maps, chances.view(-1, 3)[:, :2])
+        return found
+
+    def forward(
+        self, surfaces: Tensor, estimate: SceneEstimate, sheet: Sheet, chances: Tensor, *, keeps_background: bool = True
+    ) -> Picture:
+        """Draw the background and the objects of one frame of N videos. Unless it is kept, the background may get the objects."""
         size = surfaces.shape[1], surfaces.shape[2]
         frame_height, camera = size[0] / size[1], estimate.camera
         shares = _shares_of(surfaces)
@@ -131,15 +145,19 @@ class StreetNetwork(nn.Module):
         shares = _shares_of(surfaces)  # now with the gaps between leaves, whose sky is as bright as any other
         shading = decoder.with_round_poles(self.shader(shares, disparity[:, None]), outlines.pole_light(shares))
         drawn = fast.shaded(colors, surfaces, shading)
-        sheet = self._sheet(estimate, confirmed, chances, size)
         with without_autocast(shares):
-            image, flow, opacity = fast.covered(
-                self.foreground.textures, sheet, surfaces, drawn, grids.resized(size[1] * coarse_flow, size)
+            image, flow, *masks = fast.covered(
+                self.foreground.textures,
+                sheet,
+                surfaces,
+                drawn.clone() if keeps_background else drawn,
+                grids.resized(size[1] * coarse_flow, size),
             )
         residuals = F.interpolate(estimate.label_residuals, scale_factor=2)
-        hints = torch.cat([grids.nearest(opacity, shares.shape[2:]), residuals], dim=1)
-        return Picture(
-            image, drawn, flow, opacity, surfaces, shading.gains, disparity[:, None], shading.features, hints, estimate.is_new
+        hints = torch.cat([grids.nearest(masks[0], shares.shape[2:]), residuals], dim=1)
+        light = shading.gains, shading.softness
+        return Picture._make(
+            [image, drawn, flow, *masks, surfaces, *light, disparity[:, None], shading.features, hints, estimate.is_new]
         )
 
     def blending(self, picture: Picture, previous: Tensor, fixed_mask: float | None = None) -> Blending:
@@ -153,16 +171,12 @@ class StreetNetwork(nn.Module):
         mask = torch.sigmoid(logits) if fixed_mask is None else torch.full_like(logits, fixed_mask)
         return Blending(torch.where(grids.per_video(picture.is_new, mask) | (is_inside == 0), 1.0, mask), logits)
 
-    def checkerboards(self, picture: Picture, estimate: SceneEstimate, confirmed: ConfirmedTracks, chances: Tensor) -> Tensor:
+    def checkerboards(self, picture: Picture, estimate: SceneEstimate, sheet: Sheet, chances: Tensor) -> Tensor:
         """Show the texture coordinates of a picture's background and objects as checkerboards."""
-        surfaces, size = picture.surfaces, (picture.surfaces.shape[1], picture.surfaces.shape[2])
+        surfaces, size = picture.surfaces.long(), (picture.surfaces.shape[1], picture.surfaces.shape[2])
         layout = background.layout_of(perception.scenery_of(estimate.memory, chances, size[1]), _shares_of(surfaces), size[0])
         image = background.coordinates_of(surfaces, layout).as_colors().transpose(0, 1)
-        return layers.draw(None, self._sheet(estimate, confirmed, chances, size), surfaces, image, picture.flow).image
-
-    def _sheet(self, estimate: SceneEstimate, confirmed: ConfirmedTracks, chances: Tensor, size: tuple[int, int]) -> Sheet:
-        sheet: Sheet = self.foreground(confirmed, estimate, chances.view(-1, 3)[:, :2], size)
-        return sheet
+        return layers.draw(None, sheet, surfaces, image, picture.flow).image
 
 
 def _shares_of(surfaces: Tensor) -> Tensor:

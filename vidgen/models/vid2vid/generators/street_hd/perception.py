@@ -12,7 +12,7 @@ import torch
 from torch import Tensor
 
 from vidgen.models.networks.layers import beside, without_autocast
-from vidgen.models.vid2vid.generators.street_hd import background, grids, ground, tracks, walls
+from vidgen.models.vid2vid.generators.street_hd import background, fast, grids, ground, tracks, walls
 from vidgen.models.vid2vid.generators.street_hd.background import Scenery
 from vidgen.models.vid2vid.generators.street_hd.camera import NUM_OUTLINE_CHANNELS, Camera, Fit, fit_motion, outlines
 from vidgen.models.vid2vid.generators.street_hd.catalog import CELL_PX, FOCAL_LENGTH, LOT_M, UPRIGHT, Group, Surface
@@ -31,8 +31,6 @@ _SPEED_MEMORY = 0.75
 _HORIZON_GAIN, _ASIDE_GAIN = 0.05, 0.02
 """The share of each frame's prediction in the vanishing point."""
 _NEVER_LOGIT = -20.0
-_PAVEMENT_SHARE = 0.005
-"""A street has crossings if sidewalks cover more than this share of the frame."""
 
 
 class SceneEstimate(NamedTuple):
@@ -46,6 +44,7 @@ class SceneEstimate(NamedTuple):
         occluders: [N,2,h,w], the probability that upright scenery shows, and its log disparity.
         figures: [N,1,2h,2w], the share of the labels of people and two-wheelers.
         label_residuals: [N,2,h,w], how far the labels differ from the surfaces that the network sees now, and saw last.
+        instances: see `Labels`.
     """
 
     memory: Memory
@@ -56,6 +55,7 @@ class SceneEstimate(NamedTuple):
     occluders: Tensor
     figures: Tensor
     label_residuals: Tensor
+    instances: Tensor | None
 
     @property
     def camera(self) -> Camera:
@@ -110,7 +110,7 @@ def perceive(
         seen_road = ground.observe(geometry.lanes, _markings(geometry, labels.cells), starts_m[-2:])
         seen_walls = walls.observe(probabilities, geometry.log_scenery, camera, starts_m[: len(walls.LAYERS), None], frame_height)
         kept = Tracks.of_table(memory["tracks"] * ~grids.per_video(is_new, memory["tracks"]))
-        objects, num_born = tracks.follow(kept, memory["num_born"], geometry, camera, is_labeled=labels.objects > 0)
+        objects, num_born = tracks.follow(kept, memory["num_born"], geometry, camera, labels, frame_height)
 
         memory = {
             **_follow_scenery(seen_walls, seen_road, camera, memory, is_unplaced),
@@ -130,6 +130,7 @@ def perceive(
             occluders=torch.cat([is_scenery, geometry.log_scenery], dim=1),
             figures=(labels.shares[:, Group.PERSON] + labels.shares[:, Group.CYCLE])[:, None],
             label_residuals=torch.stack(label_residuals, dim=1),
+            instances=None if labels.instances is None else labels.instances.int(),
         )
 
 
@@ -170,17 +171,16 @@ def scenery_of(memory: Memory, chances: Tensor, width: int) -> Scenery:
 
 
 def _markings(geometry: Geometry, cells: Tensor) -> Tensor:
-    """Return the logits of the lane markings and of the crossings. There are none where the label maps have their own."""
+    """Return the logits of the lane markings. There are none where the label maps have their own."""
     is_labeled = cells[:, Surface.PAINT].flatten(1).amax(1, keepdim=True) > 0
-    has_pavement = torch.log(cells[:, Surface.PAVEMENT].mean((1, 2))[:, None] / _PAVEMENT_SHARE + 1e-3)
-    return torch.where(is_labeled, _NEVER_LOGIT, torch.cat([geometry.line_logits, has_pavement], dim=1))
+    return torch.where(is_labeled, _NEVER_LOGIT, geometry.line_logits)
 
 
 def _fit(geometry: Geometry, before: Tensor, now: Tensor, expected: Camera, precision: Tensor, frame_height: float) -> Fit:
     """Fit the camera's motion. Nothing is farther away than the ground."""
     _, y = grids.positions(now, frame_height)
     disparity = torch.maximum(geometry.log_nearest.exp(), y - expected.horizon[:, None])
-    return fit_motion(before, now, disparity, geometry.trust, expected, precision, frame_height)
+    return fit_motion(before, now, disparity, geometry.trust, expected, precision, frame_height, fast.normal_equations)
 
 
 def _follow_camera(

@@ -4,17 +4,18 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Mapping, Sequence
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import torch
 from torch import Tensor
 
 from vidgen.models.networks import noise
 from vidgen.models.vid2vid.explanation import flow_colors
-from vidgen.models.vid2vid.generators.street_hd import decoder, grids, perception, track_management, tracks
+from vidgen.models.vid2vid.generators.street_hd import fast, grids, paints, perception, track_management
+from vidgen.models.vid2vid.generators.street_hd.foreground import Cast
+from vidgen.models.vid2vid.generators.street_hd.layers import Sheet
 from vidgen.models.vid2vid.generators.street_hd.network import NUM_CHANCES, Picture, StreetNetwork
 from vidgen.models.vid2vid.generators.street_hd.perception import Memory, SceneEstimate
-from vidgen.models.vid2vid.generators.street_hd.track_management import ConfirmedTracks
 from vidgen.models.vid2vid.recurrence import frame_of
 from vidgen.types import Condition
 
@@ -26,21 +27,30 @@ class Scene(NamedTuple):
     """What one frame shows.
 
     Attributes:
-        brush: see `track_management.painted`; or None.
-        confirmed, is_hit: None until they are decided. The second tells which points of the brush lie on a vehicle.
+        brush: see `paints`; or None.
+        cast, sheet, painted: None until they are decided. The last is the identity that each stroke of the brush has met, or -1.
     """
 
     labels: Tensor
     chances: Tensor
     estimate: SceneEstimate
     brush: Tensor | None
-    confirmed: ConfirmedTracks | None = None
-    is_hit: Tensor | None = None
+    cast: Cast | None = None
+    sheet: Sheet | None = None
+    painted: Tensor | None = None
 
     @property
     def report(self) -> dict[str, Tensor]:
         """What a session tells the user of this frame."""
-        return {} if self.is_hit is None else {"is_hit": self.is_hit}
+        return {} if self.painted is None else {"is_hit": self.painted >= 0}
+
+
+class Shown(NamedTuple):
+    """All that is known of a finished frame, for its light and its ground truth. The mask is that of `network.Blending`."""
+
+    scene: Scene
+    picture: Picture
+    mask: Tensor
 
 
 def chances_of(seed: int, device: torch.device) -> Tensor:
@@ -48,35 +58,37 @@ def chances_of(seed: int, device: torch.device) -> Tensor:
     return noise.uniform_of_video([NUM_CHANCES], seed, offset=0).to(device)
 
 
-def decided(window: Sequence[Scene], before: ConfirmedTracks, look_ahead: int, interval_s: float) -> Scene:
-    """Confirm the tracks in the first of some consecutive scenes, and apply its brush. What follows a cut is ignored."""
-    scene = window[0]
+def decided(network: StreetNetwork, window: Sequence[Scene], before: Cast, look_ahead: int, interval_s: float) -> Scene:
+    """Confirm and shape the objects in the first of some consecutive scenes, and apply its brush. What follows a cut is ignored."""
+    scene, estimate, identities = window[0], window[0].estimate, None
     later = itertools.takewhile(lambda other: not other.estimate.is_new.any(), window[1:])
     chosen = track_management.choose(
-        [each.estimate.tracks for each in (scene, *later)], before, scene.estimate.is_new, look_ahead, interval_s
+        [each.estimate.tracks for each in (scene, *later)], before.confirmed, estimate.is_new, look_ahead, interval_s
     )
-    if scene.brush is None:
-        return scene._replace(confirmed=chosen)
-    _, height, width = scene.labels.shape
-    chosen, is_hit = track_management.painted(chosen, scene.brush, scene.estimate.camera.horizon, height / width)
-    return scene._replace(confirmed=chosen, is_hit=is_hit)
+    sheet, cast = network.objects(scene.labels, estimate, chosen, before, scene.chances)
+    if scene.brush is not None:  # the outlines tell which vehicle is meant, and its paint then changes its light
+        identities = paints.meant(scene.brush, chosen, sheet, scene.labels.shape[1] / scene.labels.shape[2])
+        sheet, cast = network.objects(
+            scene.labels, estimate, paints.painted(chosen, scene.brush, identities), before, scene.chances
+        )
+    return scene._replace(cast=cast, sheet=sheet, painted=identities)
 
 
-def picture_of(network: StreetNetwork, scene: Scene, surfaces: Tensor | None = None) -> Picture:
-    """Draw a scene whose tracks are confirmed, with the surfaces that its labels show or with others."""
-    assert scene.confirmed is not None
+def picture_of(network: StreetNetwork, scene: Scene, surfaces: Tensor | None = None, *, keeps_background: bool = True) -> Picture:
+    """Draw a scene that is decided, with the surfaces that its labels show or with others."""
+    assert scene.sheet is not None
     surfaces = network.surfaces(scene.labels, scene.estimate) if surfaces is None else surfaces
-    picture: Picture = network(surfaces, scene.estimate, scene.confirmed, scene.chances)
+    picture: Picture = network(surfaces, scene.estimate, scene.sheet, scene.chances, keeps_background=keeps_background)
     return picture
 
 
 def explanation_of(network: StreetNetwork, scene: Scene, picture: Picture, mask: Tensor, frame: Tensor) -> dict[str, Tensor]:
     """Return the parts of a frame as pictures in -1..1, given its occlusion mask."""
-    assert scene.confirmed is not None
+    assert scene.sheet is not None
     nearness = grids.resized((picture.disparity / _NEAR_DISPARITY).clamp(0, 1).sqrt(), frame.shape[2:])
     return {
         "depth": (2 * nearness - 1).expand_as(frame),
-        "places": network.checkerboards(picture, scene.estimate, scene.confirmed, scene.chances),
+        "places": network.checkerboards(picture, scene.estimate, scene.sheet, scene.chances),
         "background": picture.background,
         "foreground": picture.image - (1 - picture.opacity) * picture.background,
         "flow": flow_colors(picture.flow),
@@ -93,12 +105,10 @@ class StreetSteps:
     """
 
     def __init__(self, network: StreetNetwork, look_ahead: int, interval_s: float, fixed_mask: float | None = None) -> None:
-        self.look_ahead = look_ahead
-        self._network, self._interval_s, self._fixed_mask = network, interval_s, fixed_mask
+        self.look_ahead, self.interval_s = look_ahead, interval_s
+        self._network, self._fixed_mask = network, fixed_mask
         self._memory: Memory | None = None
-        self._confirmed = ConfirmedTracks.of_table(
-            torch.zeros(1, tracks.NUM_TRACKS, track_management.NUM_FIELDS, device=network.classes.device)
-        )
+        self._cast = Cast.empty(network.classes.device)
         self._before: Tensor | None = None
         self._frame: Tensor | None = None
 
@@ -115,23 +125,24 @@ class StreetSteps:
         return Scene(labels.to(torch.int16), chances, estimate, now.get("brush"))  # it waits for the later frames
 
     def decide(self, window: Sequence[Scene]) -> Scene:
-        scene = decided(window, self._confirmed, self.look_ahead, self._interval_s)
-        assert scene.confirmed is not None
-        self._confirmed = scene.confirmed
+        scene = decided(self._network, window, self._cast, self.look_ahead, self.interval_s)
+        assert scene.cast is not None
+        self._cast = scene.cast
         return scene
 
     def draw(self, decision: Scene) -> tuple[Scene, Picture]:
-        return decision, picture_of(self._network, decision)
+        return decision, picture_of(self._network, decision, keeps_background=False)
 
-    def finish(self, drawn: tuple[Scene, Picture]) -> tuple[Tensor, Mapping[str, Tensor]]:
+    def finish(self, drawn: tuple[Scene, Picture]) -> tuple[Tensor, Mapping[str, Any]]:
         scene, picture = drawn
         self._before = picture.image if self._frame is None else self._frame
         blending = self._network.blending(picture, self._before, self._fixed_mask)
-        self._frame = decoder.blended(picture.image, self._before, picture.flow, blending.mask)
-        return self._frame, scene.report
+        self._frame = fast.blended(picture.image, self._before, picture.flow, blending.mask)
+        return self._frame, {**scene.report, "shown": Shown(scene, picture, blending.mask)}
 
     def explain(self, drawn: tuple[Scene, Picture]) -> dict[str, Tensor]:
-        scene, picture = drawn
+        scene, _ = drawn
+        picture = picture_of(self._network, scene)
         assert self._before is not None
         assert self._frame is not None
         mask = self._network.blending(picture, self._before, self._fixed_mask).mask

@@ -17,7 +17,6 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from vidgen.models.vid2vid.generators.street_hd import grids
 from vidgen.models.vid2vid.generators.street_hd.catalog import FOCAL_LENGTH, FRAME_ANGLE, KINDS, Family
 from vidgen.models.vid2vid.generators.street_hd.geometry import families_of
 from vidgen.models.vid2vid.generators.street_hd.tracks import NUM_TRACKS, Tracks, one_frame_later, rows
@@ -46,16 +45,19 @@ class ConfirmedTracks(NamedTuple):
     Attributes:
         is_drawn: 1 or 0.
         box, box_before: the middle and the log sides on the cylinder, in this frame and in the previous one.
+        velocity: the mean of that of `Tracks` over the look-ahead.
         disparity, stride, identity: see `Tracks`.
         view: the cosine and the sine of the view angle.
         kind: 1 for its kind, and 0 for the others.
         phase: the cycles of its steps so far.
         paint: the color that the user has chosen, and 1; or four zeros.
+        instance: that of `Tracks` if it is seen in this frame, or 0.
     """
 
     is_drawn: Tensor
     box: Tensor
     box_before: Tensor
+    velocity: Tensor
     disparity: Tensor
     stride: Tensor
     identity: Tensor
@@ -63,6 +65,7 @@ class ConfirmedTracks(NamedTuple):
     kind: Tensor
     phase: Tensor
     paint: Tensor
+    instance: Tensor
 
     @classmethod
     def of_table(cls, table: Tensor) -> ConfirmedTracks:
@@ -75,7 +78,7 @@ class ConfirmedTracks(NamedTuple):
         return torch.cat(self, dim=2)
 
 
-_FIELDS = (1, 4, 4, 1, 1, 1, 2, len(KINDS), 1, 4)
+_FIELDS = (1, 4, 4, 4, 1, 1, 1, 2, len(KINDS), 1, 4, 1)
 NUM_FIELDS = sum(_FIELDS)
 
 
@@ -92,8 +95,8 @@ def choose(
     """
     now, is_new = window[0], is_new[:, None, None]
     later = _aligned(window)
-    is_same = (now.identity == before.identity.transpose(1, 2)) & (before.is_drawn.transpose(1, 2) > 0) & ~is_new
-    last = ConfirmedTracks.of_table(is_same.to(now.box.dtype) @ before.table)
+    is_same = ((now.identity == before.identity.transpose(1, 2)) & (now.hits > 0) & ~is_new).to(now.box.dtype)
+    last = ConfirmedTracks.of_table(is_same @ (before.is_drawn * before.table))
     was_drawn = last.is_drawn > 0
 
     box = _smoothed_box(later)
@@ -103,45 +106,31 @@ def choose(
     keeps_kind, keeps_heading = (was_drawn & (last.box[..., 3:].exp() > least) for least in (_SHOWS_KIND, _SHOWS_HEADING))
     is_seen = _is_seen(later)
     weights = is_seen / is_seen.sum(1, keepdim=True).clamp(min=1)
-    kind_votes, view_votes = ((weights * votes).sum(1) for votes in (later.kind_votes, later.view_votes))
+    kind_votes, view_votes, velocity = ((weights * each).sum(1) for each in (later.kind_votes, later.view_votes, later.velocity))
     kind = F.one_hot((kind_votes + _LOYALTY * last.kind).argmax(2), len(KINDS)).to(box.dtype)
 
     # An outline shows an object's axis well, but hardly which end is its front. Its motion does.
     twice = later.view_votes[:, : 1 + 2 * _VIEW_LAG, :, 2:].sum(1)
     angle = torch.atan2(twice[..., 1:], twice[..., :1] + 1e-9) / 2
     axis = torch.cat([torch.cos(angle), torch.sin(angle)], dim=2)
-    heading = view_votes[..., :2] + _MOTION_VOTES * _way_of((weights * later.velocity).sum(1), box)
+    heading = view_votes[..., :2] + _MOTION_VOTES * _way_of(velocity, box)
     points_along = (axis * (heading * ~keeps_heading + _LOYALTY * last.view)).sum(2, keepdim=True) >= 0
 
     confirmed = ConfirmedTracks(
         is_drawn=is_drawn.to(box.dtype),
         box=box,
         box_before=torch.where(was_drawn, last.box, box),
+        velocity=velocity,
         disparity=now.disparity,
         stride=now.stride,
         identity=now.identity,
         view=torch.where(points_along, axis, -axis),
         kind=torch.where(keeps_kind, last.kind, kind),
         phase=(last.phase + interval_s / _CYCLE_S) % 1,
-        paint=last.paint,
+        paint=is_same @ before.paint,  # also through frames in which it is not drawn
+        instance=now.instance * _is_seen(now),
     )
     return ConfirmedTracks.of_table(rows(confirmed.table, _nearness(confirmed).topk(NUM_TRACKS).indices))
-
-
-def painted(confirmed: ConfirmedTracks, brush: Tensor, horizon: Tensor, frame_height: float) -> tuple[ConfirmedTracks, Tensor]:
-    """Give a paint to the nearest vehicle at each of P points. Also returns which points lie on one, bool [N,P].
-
-    Args:
-        brush: [N,P,6], the x and the y of each point in shares of the frame, the paint, and 1; or zeros.
-    """
-    x, y = (brush[:, None, :, axis] - 0.5 for axis in (0, 1))
-    angle, drop = grids.onto_cylinder(x, frame_height * y - horizon)
-    middle_angle, middle_drop, log_width, log_height = confirmed.box.split(1, dim=2)
-    is_inside = (2 * (angle - middle_angle).abs() < log_width.exp()) & (2 * (drop - middle_drop).abs() < log_height.exp())
-    is_hit = is_inside & (families_of(confirmed.kind)[..., Family.VEHICLE, None] * confirmed.is_drawn > 0)
-    strokes = (is_hit & (is_hit.cumsum(1) == 1)).to(brush.dtype) @ brush[..., 2:]
-    paint = torch.where(strokes[..., 3:] > 0, strokes / strokes[..., 3:].clamp(min=1), confirmed.paint)
-    return confirmed._replace(paint=paint), is_hit.any(1)
 
 
 def _aligned(window: Sequence[Tracks]) -> Tracks:

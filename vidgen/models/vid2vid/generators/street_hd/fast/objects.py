@@ -29,6 +29,7 @@ from vidgen.models.vid2vid.generators.street_hd.layers import (
     over,
     overlaps_crop,
     premultiplied,
+    prevails,
 )
 from vidgen.models.vid2vid.generators.street_hd.object_coordinates import is_solid, lit_texel
 from vidgen.models.vid2vid.generators.street_hd.textures import Textures
@@ -88,7 +89,7 @@ class _Block(NamedTuple):
 
 
 def covered(textures: Textures, sheet: Sheet, surfaces: Tensor, image: Tensor, flow: Tensor) -> Covered:
-    """See `layers.draw`. The kernel writes into the flow."""
+    """See `layers.draw`. The kernel writes into the image and the flow."""
     if not choice.suit(image, flow, sheet.maps, textures.detail):
         return layers.draw(textures, sheet, surfaces, image, flow)
     count, height, width = surfaces.shape
@@ -110,13 +111,13 @@ def covered(textures: Textures, sheet: Sheet, surfaces: Tensor, image: Tensor, f
     (x, y), (angles, drops) = grids.positions(surfaces, height / width), sheet.on_cylinder(surfaces)
     block_angles, block_drops = sheet.on_cylinder(surfaces[:, ::BLOCK_PX, ::BLOCK_PX])
 
-    result = Covered(
-        image.clone(memory_format=torch.contiguous_format), flow.contiguous(), image.new_zeros(count, 1, height, width)
-    )
+    opacity, cover = image.new_zeros(2, count, 1, height, width)
+    owners = torch.zeros_like(cover, dtype=torch.uint8)
+    result = Covered(image.contiguous(), flow.contiguous(), opacity, cover, owners)
     for n in range(count):
         own = _Objects(*(field.unflatten(0, (count, -1))[n] for field in objects))
         positions = _Positions(x, y[:, 0], angles, drops[n], block_angles, block_drops[n])
-        _draw(derived(textures, packed), own, positions, surfaces[n], Covered(*(planes[n] for planes in result)))
+        _draw(derived(textures, packed), own, positions, surfaces[n].byte(), Covered(*(planes[n] for planes in result)))
     return result
 
 
@@ -202,12 +203,15 @@ def _lay_over(
     objects: _Objects, owner: int, positions: _Positions, corner: tuple[Any, Any], block: _Block, result: Covered
 ) -> None:
     """Lay what `_paint` has drawn over a block of the frame."""
-    motion, colors, (image, flow, opacities) = _four(objects.motions, owner), block.lookups.colors, result
+    motion, colors, (image, flow, opacities, covers, owners) = _four(objects.motions, owner), block.lookups.colors, result
     for pixel in range(_NUM_PIXELS):
         row, column = corner[0] + pixel // BLOCK_PX, corner[1] + pixel % BLOCK_PX
         cover, opacity = block.covers[0, pixel], block.covers[1, pixel]
         if opacity > 0.0:
             opacities[0, row, column] = over(opacity, opacities[0, row, column], opacity)
+            if prevails(cover, covers[0, row, column]):
+                owners[0, row, column] = 1 + owner
+            covers[0, row, column] = over(cover, covers[0, row, column], cover)
             for channel in range(3):
                 image[channel, row, column] = over(colors[channel, pixel], image[channel, row, column] + 1.0, opacity) - 1.0
             moved = flow_at(motion, positions.x[column], positions.y[row])

@@ -66,15 +66,14 @@ class _Line(NamedTuple):
 
 
 def surfaces_of(classes: Tensor, labels: Tensor, is_confirmed: Tensor, likeliest: Tensor) -> Tensor:
-    """See `background.surfaces_of`. `classes` has the class of each label, and then that of the label -1."""
-    labels = labels.long()
+    """See `background.surfaces_of`. `classes` has the class of each label, and then that of -1. The kernel gives bytes."""
     if not choice.suit(is_confirmed):
-        return background.surfaces_of(classes[labels], is_confirmed, likeliest)
+        return background.surfaces_of(classes[labels.long()], is_confirmed, likeliest)
     count, height, width = likeliest.shape
     require_shape(is_confirmed, len(labels), height // 2, width // 2, NUM_CLASSES)
     require_shape(likeliest, len(labels), *(2 * side for side in is_confirmed.shape[1:3]))
     sources = tuple(grids.sources(likeliest.shape[axis], labels.shape[axis], labels.device) for axis in (1, 2))
-    result = labels.new_empty(labels.shape)
+    labels, likeliest, result = labels.short(), likeliest.byte(), labels.new_empty(labels.shape, dtype=torch.uint8)
     for n in range(count):
         _choose(classes.clamp(0, NUM_CLASSES - 1), labels[n], is_confirmed[n], likeliest[n], sources, result[n])
     return result
@@ -84,7 +83,7 @@ def background_of(textures: Textures, surfaces: Tensor, layout: Layout) -> tuple
     """See `background.draw`. The kernel writes into the surfaces."""
     if not choice.suit(textures.detail, layout.edge_m):
         return background.draw(textures, surfaces, layout)
-    surfaces = surfaces.contiguous()
+    surfaces = surfaces.byte().contiguous()
     colors = layout.edge_m.new_empty(len(surfaces), 3, *surfaces.shape[1:])
     for n, shown in enumerate(surfaces):
         tables = _tables_of(textures, layout, n)
@@ -150,7 +149,7 @@ def _draw(rows: tuple[int, int], mipmaps: Mipmaps, tables: _Tables, surfaces: np
         # The columns of the ground and those of the walls have formulas of their own.
         shown, num_upright, num_flat = surfaces[row], 0, 0
         for column in range(width):
-            shown[column] = clamp(shown[column], 0, _NUM_SURFACES - 1)
+            shown[column] = min(shown[column], np.uint8(_NUM_SURFACES - 1))
             is_flat = is_ground(shown[column])
             upright[np.uint32(num_upright)] = flat[np.uint32(num_flat)] = column
             num_upright, num_flat = num_upright + 1 - is_flat, num_flat + is_flat

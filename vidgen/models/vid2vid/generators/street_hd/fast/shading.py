@@ -7,14 +7,13 @@ import torch
 from torch import Tensor
 
 from vidgen.models.kernels import choice
-from vidgen.models.kernels.formulas import clamp, jitable, lerp
+from vidgen.models.kernels.formulas import jitable, lerp
 from vidgen.models.kernels.loops import Kernel, require_shape
 from vidgen.models.vid2vid.generators.street_hd import decoder
-from vidgen.models.vid2vid.generators.street_hd.catalog import Surface
 from vidgen.models.vid2vid.generators.street_hd.decoder import OWN_GAINS, Shading, exposed
 from vidgen.models.vid2vid.generators.street_hd.fast.texels import between
 
-_GAIN_OF_SURFACE = np.array([1 + OWN_GAINS.index(surface) if surface in OWN_GAINS else 0 for surface in Surface], np.uint32)
+_GAIN_OF_SURFACE = np.array([1 + OWN_GAINS.index(surface) if surface in OWN_GAINS else 0 for surface in range(256)], np.uint8)
 _SOFTNESS = 1 + len(OWN_GAINS)
 """The number of the map that follows the gains."""
 
@@ -26,7 +25,7 @@ def shaded(colors: Tensor, surfaces: Tensor, shading: Shading) -> Tensor:
     maps, result = torch.cat([shading.gains, shading.softness], dim=1), colors.new_empty(colors.shape)
     require_shape(colors, len(maps), 3, *surfaces.shape[1:])
     require_shape(maps, len(surfaces), _SOFTNESS + 1, *(max(2, side) for side in maps.shape[2:]))
-    for arguments in zip(colors, surfaces, maps, result, strict=True):
+    for arguments in zip(colors, surfaces.byte(), maps, result, strict=True):
         _shade(*arguments)
     return result
 
@@ -35,7 +34,7 @@ def shaded(colors: Tensor, surfaces: Tensor, shading: Shading) -> Tensor:
 def _shade(rows: tuple[int, int], colors: np.ndarray, surfaces: np.ndarray, maps: np.ndarray, result: np.ndarray) -> None:
     (height, width), (num_maps, num_cell_rows, num_cells) = surfaces.shape, maps.shape
     lefts, rights, gains = np.empty(width, np.uint32), np.empty(width, np.float32), np.empty(width, np.float32)
-    lines = np.empty((num_maps, num_cells), np.float32)
+    lines, is_outline = np.empty((num_maps, num_cells), np.float32), np.empty(width, np.bool_)
     for column in range(width):
         lefts[column], rights[column] = _cells_around(column, width, num_cells)
 
@@ -46,7 +45,7 @@ def _shade(rows: tuple[int, int], colors: np.ndarray, surfaces: np.ndarray, maps
             for cell in range(num_cells):
                 lines[number, cell] = lerp(maps[number, top, cell], maps[number, top + 1, cell], lower)
         for column in range(width):
-            chosen = _GAIN_OF_SURFACE[clamp(surfaces[row, column], 0, len(_GAIN_OF_SURFACE) - 1)]
+            chosen = _GAIN_OF_SURFACE[surfaces[row, column]]
             gains[column] = lerp(lines[chosen, lefts[column]], lines[chosen, lefts[column] + np.uint32(1)], rights[column])
         for channel in range(3):
             for column in range(width):
@@ -54,10 +53,16 @@ def _shade(rows: tuple[int, int], colors: np.ndarray, surfaces: np.ndarray, maps
 
         # Soften the few pixels on outlines.
         above, below = max(row - 1, 0), min(row + 1, height - 1)
+        own, upper, under = surfaces[row], surfaces[above], surfaces[below]
         for column in range(width):
-            left, right, own = max(column - 1, 0), min(column + 1, width - 1), surfaces[row, column]
-            is_beside = (surfaces[row, left] != own) | (surfaces[row, right] != own)
-            if is_beside | (surfaces[above, column] != own) | (surfaces[below, column] != own):
+            is_outline[column] = (upper[column] != own[column]) | (under[column] != own[column])
+        for column in range(width - 1):
+            is_outline[column] |= own[column] != own[column + 1]
+        for column in range(width - 1):
+            is_outline[column + 1] |= own[column] != own[column + 1]
+        for column in range(width):
+            if is_outline[column]:
+                left, right = max(column - 1, 0), min(column + 1, width - 1)
                 softness = lerp(lines[_SOFTNESS, lefts[column]], lines[_SOFTNESS, lefts[column] + 1], rights[column])
                 for channel in range(3):
                     around = 0.0

@@ -9,11 +9,10 @@ from tests.app.studio import test_jobs
 from tests.app.studio.test_edits import finish
 from tests.app.studio.test_jobs import assert_command_makes, dropped, small_maps, write_folder
 from tests.media_clips import write_clip
-from tests.training.test_recipes import write_maps
 from vidgen.animation.cinemagraph.contents import PhotoContents
 from vidgen.app.studio.depths import corrected_depth
 from vidgen.app.studio.projects import UNKNOWN, Clip
-from vidgen.app.studio.vehicles import Place, places_of_vehicle
+from vidgen.app.studio.vehicles import Place, VehiclePaint, check_vehicle
 from vidgen.errors import InputError
 from vidgen.media import images
 
@@ -21,18 +20,14 @@ folder, client, _in_an_empty_folder = test_jobs.folder, test_jobs.client, test_j
 CAR, ROAD = (0, 0, 142), (128, 64, 128)
 
 
-def test_a_clicked_vehicle_is_followed_back_to_its_first_appearance():
-    instances = np.zeros((6, 40, 80), np.uint8)
-    instances[:2, 10:21, 60:71] = 5  # another vehicle had its id before
-    for frame in range(2, 6):
-        instances[frame, 10:21, 2 * frame : 2 * frame + 11] = 5
-    maps = Clip(write_folder(Path("maps"), list(np.where(instances[..., None] > 0, CAR, ROAD).astype(np.uint8))))
-    write_maps(Path("instances.mkv"), list(instances))
-    click = Place(x=11, y=11, frame=5)
-    assert places_of_vehicle(click, maps, Clip(Path("instances.mkv"), kind="labels")) == [Place(x=9, y=15, frame=2), click]
-    assert places_of_vehicle(click, maps, None) == [click]
+def test_a_click_must_meet_a_vehicle_and_only_the_click_is_painted():
+    colors = np.full((40, 80, 3), ROAD, np.uint8)
+    colors[10:21, 5:16] = CAR
+    maps, click = Clip(write_folder(Path("maps"), [colors] * 2)), Place(x=11, y=11, frame=1)
+    check_vehicle(click, maps)
     with pytest.raises(InputError, match="no vehicle"):
-        places_of_vehicle(Place(x=30, y=11, frame=5), maps, None)
+        check_vehicle(Place(x=30, y=11, frame=1), maps)
+    assert VehiclePaint(color="red", places=[Place(x=9, y=15, frame=0), click]).option == "11,11@1=red"
 
 
 @pytest.mark.long
@@ -40,12 +35,8 @@ def test_the_command_of_a_painted_street_makes_it_and_a_miss_is_reported(client,
     name = dropped(client, {"maps.mkv": write_clip(Path("maps.mkv"), small_maps(2))})["id"]
     hit = {"color": "red", "places": client.send("POST", f"/{name}/reels/clip/vehicle", {"x": 148, "y": 61, "frame": 0}).json}
     miss = {"color": "#203060", "places": [{"x": 80, "y": 2, "frame": 1}]}
-    for settings, error in (
-        ({"paints": [hit]}, "only the model street-hd"),
-        ({"model": "street-hd", "light": "dusk"}, "street has"),
-    ):
-        assert error in client.send("POST", f"/{name}/street", settings).json["error"]
-    project = finish(client, name, "street", {"model": "street-hd", "paints": [hit, miss]})
+    assert "street has" in client.send("POST", f"/{name}/street", {"model": "street-hd", "like": "clip"}).json["error"]
+    project = finish(client, name, "street", {"model": "street-hd", "paints": [hit, miss], "light": "dusk"})
     assert project["job"]["result"]["unpainted"] == [miss]
     words = set(assert_command_makes(project["reels"][-1], folder / name))
     assert words & {"street-hd", "148,61=red", "80,2@1=#203060"} == {"street-hd", "148,61=red"}

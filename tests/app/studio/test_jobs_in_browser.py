@@ -142,7 +142,7 @@ def test_the_street_example_shows_its_first_frame_while_the_rest_is_made(user: U
 def test_a_click_paints_a_car(user: User, tmp_path: Path) -> None:
     user.drop(write_folder(tmp_path / "maps", small_maps(2)))
     user.sees("command.textContent", "street")
-    assert not user.page.ask("light.offsetParent")
+    assert user.page.ask("Boolean(light.offsetParent) && !look.offsetParent")
     user.click("#compare")
     user.click("#car-paints [value=yellow]")
     user.click("#canvas", *NEAR_CAR)
@@ -158,7 +158,6 @@ def test_a_folder_of_maps_becomes_a_street_in_any_light_and_is_checked(user: Use
     user.drop(write_folder(tmp_path / "maps", small_maps(8)))
     user.sees("!save.disabled", "street")
     day = user.save("maps-001.mp4", WITH_FILE)
-    user.click("#street-model [value=street]")
     user.click("#another")
     user.click("#light [value=night]")  # while the other street is made
     user.sees("command.textContent.includes('--light night --seed 1')", "street")
@@ -168,6 +167,8 @@ def test_a_folder_of_maps_becomes_a_street_in_any_light_and_is_checked(user: Use
     user.sees("command.textContent.includes('--weather fog --annotations')", "street")
     assert "Save ground truth" in user.text("#files")
     user.looks("street-weather")
+    user.click("#street-model [value=street]")
+    user.sees("command.textContent.includes('translate street ') && !save.disabled", "street")
     user.drop(write_clip(tmp_path / "drive.mkv", smooth_frames(2, 160, 256)), on="#look")
     assert "dinov2-small is not on this machine" in user.complaint()
     user.page.wait("!save.disabled")  # the last street is back

@@ -16,7 +16,7 @@ from vidgen.app.studio.projects import Project, canvas_size
 from vidgen.app.studio.reels import find_reel
 from vidgen.app.studio.results import Word, new_result, option, results_of
 from vidgen.app.studio.state import Studio
-from vidgen.app.studio.vehicles import Place, VehiclePaint, places_of_vehicle
+from vidgen.app.studio.vehicles import Place, VehiclePaint, check_vehicle
 from vidgen.errors import ConfigError, InputError
 from vidgen.inference.annotation_options import AnnotationFormat
 from vidgen.inference.model import Model, Options
@@ -31,7 +31,7 @@ from vidgen.types import DaylightName
 OWN_LOOK = "clip"
 _ANNOTATIONS = "annotations"
 _MAX_PAINTS = 50
-_ONLY_OF_STREET = ("light", "weather", "annotations", "keeps_frames", "like")
+_ONLY_OF_STREET = ("keeps_frames", "like")
 
 
 class StreetSettings(Document):
@@ -39,6 +39,7 @@ class StreetSettings(Document):
 
     model: Literal["street-hd", "street"] = "street"
     paints: list[VehiclePaint] = Field(default_factory=list, max_length=_MAX_PAINTS)
+    """The model street cannot paint, but keeps them for a return to street-hd."""
     seed: int = Field(default=0, ge=0, lt=2**31)
     light: DaylightName | None = None
     weather: str | None = Field(default=None, max_length=40)
@@ -54,8 +55,6 @@ class StreetSettings(Document):
 
     @model_validator(mode="after")
     def _suits_model(self) -> Self:
-        if self.model == STREET and self.paints:
-            raise ValueError("only the model street-hd can paint vehicles")
         if self.model != STREET and (name := next((name for name in _ONLY_OF_STREET if getattr(self, name)), None)):
             raise ValueError(f"only the model street has the setting {name}")
         return self
@@ -92,10 +91,10 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         if found.kind == "pictures":
             raise InputError(f"{found.title}: holds footage, not label maps")
         maps = studio.clip(found.path, found.kind, reader="vehicles")
-        file = project.instances if found.result is None else found.path.with_suffix(".instances.mkv")
         scale = max(maps.size) / max(canvas_size(maps.size))
         place = Place(x=int(click.x * scale), y=int(click.y * scale), frame=click.frame)
-        return places_of_vehicle(place, maps, studio.clip(file, "labels", reader="vehicles") if file.is_file() else None)
+        check_vehicle(place, maps)
+        return [place]
 
     @app.post("/api/projects/{name}/street")
     def make_street(name: str, body: StreetSettings) -> dict[str, Any]:
@@ -167,7 +166,7 @@ def _translate(
         "backend": "torch",
     }
     words = [word for name, value in options.items() if value is not None for word in option(name, value)]
-    paints = tuple(text for paint in settings.paints for text in paint.options)
+    paints = () if settings.model == STREET else tuple(paint.option for paint in settings.paints)
     missed: set[str] = set()
 
     def command() -> list[str | Path]:
@@ -202,6 +201,7 @@ def _translate(
         translation.save(
             scratch / path.name,
             report=report,
+            allow_loss=job.allows_loss,
             annotations=annotations,
             annotation_format=annotation_format or (),
             on_frame=lambda frame: draft.add(frame.pixels),
@@ -212,7 +212,7 @@ def _translate(
             _write_archive(annotations, path.with_suffix(".annotations.zip"))
         with durable.replacing(path) as temporary:
             durable.operations.replace(scratch / path.name, temporary)
-    unpainted = [paint for paint in settings.paints if missed.issuperset(paint.options)]
+    unpainted = [paint for paint in settings.paints if paint.option in missed]
     job.result = {**job.result, "unpainted": [paint.model_dump() for paint in unpainted]}
 
 

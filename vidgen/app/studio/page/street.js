@@ -14,7 +14,7 @@ const TRIAL_SECONDS = { maps: 10, drive: 3 }; // of a long clip, until the user 
 // The paints of street-hd by their names, with the colors that stand for them here.
 const PAINTS = { red: "#b3262b", yellow: "#e5bd2a", green: "#2b6b43", blue: "#3f63a8", navy: "#222f52", black: "#17171a", gray: "#5c5f66", silver: "#aab0b3", white: "#f2f2f0" };
 // What a model lacks is switched off when it is chosen.
-const LACKS = { "street-hd": { light: null, weather: null, annotations: false, keeps_frames: false, like: null }, street: { paints: [] } };
+const LACKS = { "street-hd": { keeps_frames: false, like: null } };
 let settings = {};
 let paint = "red";
 let clickedFrame = null; // is shown again once its car is painted
@@ -32,7 +32,7 @@ function showPaints() {
   const entry = (one) => {
     const onclick = () => change({ paints: settings.paints.filter((other) => other !== one) });
     const color = make("i", { style: { background: PAINTS[one.color] ?? one.color } });
-    return make("button", { onclick, title: "Take it back" }, color, `${capitalized(one.color)}, from frame ${one.places[0].frame}`, make("small", {}, "✕"));
+    return make("button", { onclick, title: "Take it back" }, color, `${capitalized(one.color)}, clicked in frame ${one.places.at(-1).frame}`, make("small", {}, "✕"));
   };
   $("painted-cars").replaceChildren(...settings.paints.map(entry));
 }
@@ -117,7 +117,6 @@ async function paintVehicle({ x, y }) {
   if (state.mode !== street) return;
   clickedFrame = click.frame;
   await change({ paints: [...settings.paints, { color: paint, places }] });
-  if (places.length === 1 && click.frame > 0) say(`It is painted from frame ${click.frame} on. To paint it sooner, click it in an earlier frame.`);
 }
 
 // A click paints a vehicle, and a drag pans the enlarged frame.
@@ -140,6 +139,7 @@ async function finished({ kind, result }) {
   if (clickedFrame !== null && !state.isPlaying) await seek(clickedFrame);
   clickedFrame = null;
   const frames = (kind === "street" ? (result.unpainted ?? []) : []).map(({ places }) => places.at(-1).frame);
+  if (settings.model === "street" && settings.paints.length) say("The model street cannot paint cars. Your paints return with street-hd.");
   if (frames.length) say(`street-hd drew no vehicle where you clicked in frame ${frames.join(" and ")}. Click on the middle of a car.`, true);
 }
 

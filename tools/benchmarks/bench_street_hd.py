@@ -5,8 +5,10 @@
 
 --real is a folder of drives at 1024x512 as for bench_streets.py, at 17 frames a second. --maps are further label maps, with their
 frame rate after an @ if they are a folder with another one. --before adds the street-hd of another checkout to the parts real,
-lasting and speed. The parts are:
+lasting, labels and speed. The parts are:
 
+    labels      on all label maps, the IoU of the drawn objects with the labeled ones, and the share of each family that they cover
+    truth       the warping error of the stored flow relative to DIS's, and how DETR's detections match the written boxes
     real        the graded look distance, the likeness of cars, the warping error relative to the real video's, and the share of
                 DETR's objects in the real frames that it finds in the drawn ones
     lasting     on all label maps, the transient content, and the share of the objects that live for half a second or less
@@ -14,7 +16,7 @@ lasting and speed. The parts are:
     generated   on three drives that no model has seen, the share of the true motion that optical flow finds
     cars        the vehicles that change their appearance, scored as by street_tracks.py
     minute      the first and the last second of a generated drive of one minute, at 512x256
-    speed       `vidgen translate` from file to file, in processes of its own; on an idle Linux machine
+    speed       `vidgen translate` from file to file, also with rain at night, in processes of its own; on an idle Linux machine
 """
 
 from __future__ import annotations
@@ -29,7 +31,7 @@ import sys
 import tempfile
 import time
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import NamedTuple
@@ -38,6 +40,7 @@ from unittest.mock import patch
 import numpy as np
 import street_hd_videos
 import street_tracks
+import street_truth
 import torch
 from bench_street_gan import MINUTE, RenderedDrive, graded_look, motion_scores, pixel_scores
 from bench_street_speed import join_drives
@@ -45,7 +48,6 @@ from bench_streets import TABLE, Drive, drives_in, show, stills_of
 from street_drives import DRIVES
 from street_hd_videos import Video, video_of
 from street_scores import Measured, car_likeness, objects_found
-from torch.nn import functional as F
 
 import vidgen
 from vidgen.data import drives as generated
@@ -57,14 +59,14 @@ from vidgen.media import images
 from vidgen.media.imaging.conditions import resize_labels
 from vidgen.media.label_names import nearest_classes
 from vidgen.media.label_recognition import LabelReader
-from vidgen.models.vid2vid.generators.street_hd import grids, steps
-from vidgen.models.vid2vid.generators.street_hd.catalog import CROP, CROP_SIZE, Family
-from vidgen.models.vid2vid.generators.street_hd.foreground import objects_of
+from vidgen.models.vid2vid.generators.street_hd import steps
+from vidgen.models.vid2vid.generators.street_hd.catalog import Family
 from vidgen.models.vid2vid.generators.street_hd.geometry import families_of
 from vidgen.models.vid2vid.generators.street_hd.model import StreetHdModel
+from vidgen.models.vid2vid.generators.street_hd.network import Picture
 from vidgen.models.weights import hub
 
-PARTS = ("real", "lasting", "mask", "generated", "cars", "minute", "speed")
+PARTS = ("labels", "truth", "real", "lasting", "mask", "generated", "cars", "minute", "speed")
 SIZE, FPS = (512, 1024), 17.0
 UNSEEN = [
     generated.Drive(seed=2027 + number, road=road, size=SIZE, fps=FPS) for number, road in enumerate(("town", "bends", "avenue"))
@@ -96,6 +98,7 @@ class Contestant:
     path: Path
     checkout: Path | None = None
     _videos: dict[str, Video] = field(default_factory=dict)
+    _scratch: tempfile.TemporaryDirectory[str] = field(default_factory=tempfile.TemporaryDirectory)
 
     @functools.cached_property
     def model(self) -> vidgen.Model:
@@ -110,8 +113,16 @@ class Contestant:
     def video(self, maps: Maps) -> Video:
         """Draw a drive, once."""
         if maps.name not in self._videos:
-            self._videos[maps.name] = self._drawn_elsewhere(maps) if self.checkout else video_of(self.model, maps.classes, maps.fps)
+            self._videos[maps.name] = (
+                self._drawn_elsewhere(maps)
+                if self.checkout
+                else video_of(self.model, maps.classes, maps.fps, self.annotations(maps))
+            )
         return self._videos[maps.name]
+
+    def annotations(self, maps: Maps) -> Path:
+        """Return the folder in which a model of this checkout leaves the ground truth of its `video`."""
+        return Path(self._scratch.name, maps.name.replace(".", " "))
 
     def _drawn_elsewhere(self, maps: Maps) -> Video:
         with tempfile.TemporaryDirectory() as folder:
@@ -206,29 +217,23 @@ def crops_around(frames: np.ndarray, content: TransientContent) -> np.ndarray:
 
 def drawn_vehicles(model: vidgen.Model, labels: np.ndarray, fps: float) -> Iterator[street_tracks.Drawn]:
     """Yield the outlines of the vehicles that street-hd draws as a map of ids, with the heading and the look of each."""
-    scenes = []
+    drawn = []
     with patch.object(
-        steps.StreetSteps, "draw", lambda _, scene, draw=steps.StreetSteps.draw: scenes.append(scene) or draw(_, scene)
+        steps.StreetSteps,
+        "finish",
+        lambda _, one, finish=steps.StreetSteps.finish: drawn.append(_vehicles_in(*one)) or finish(_, one),
     ):
         video_of(model, labels, fps)
-    left, top, right, bottom = CROP
-    for scene in scenes:
-        confirmed, ids, vehicles = scene.confirmed, torch.zeros(labels.shape[1:], dtype=torch.int32), {}
-        x, y = grids.positions(ids, len(ids) / ids.shape[1])
-        angles, drops = grids.onto_cylinder(x, y - scene.estimate.camera.horizon[0])
-        is_drawn = confirmed.is_drawn[0, :, 0] * families_of(confirmed.kind)[0, :, Family.VEHICLE] > 0
-        objects = objects_of(confirmed, scene.chances.view(-1, 3)[:, :2])
-        with torch.inference_mode(), model.runtime.autocast():
-            distances = model.translator.network.foreground.places(objects, torch.zeros(len(objects.style), 1, *CROP_SIZE)).distance
-        for row in reversed(is_drawn.nonzero()[:, 0].tolist()):
-            angle, drop, width, height = objects.box[row]
-            across = ((angles - angle) / width - left) / (right - left)
-            down = ((drops - drop) / height - top) / (bottom - top)
-            grid = 2 * torch.stack([across.expand_as(down), down], dim=-1) - 1
-            ids[F.grid_sample(distances[None, None, row], grid[None], align_corners=False)[0, 0] > 0] = 1 + row
-            look = int(confirmed.identity[0, row]), int(objects.style[row])
-            vehicles[1 + row] = float(objects.view[row] + angle), look
-        yield ids.numpy(), vehicles
+    return ((ids[: labels.shape[1], : labels.shape[2]], vehicles) for ids, vehicles in drawn)
+
+
+def _vehicles_in(scene: steps.Scene, picture: Picture) -> street_tracks.Drawn:
+    confirmed, objects = scene.cast.confirmed, scene.sheet.objects
+    rows = (confirmed.is_drawn[0, :, 0] * families_of(confirmed.kind)[0, :, Family.VEHICLE]).nonzero()[:, 0].tolist()
+    looks = {row: (int(confirmed.identity[0, row]), int(objects.style[row])) for row in rows}
+    vehicles = {1 + row: (float(objects.view[row] + objects.box[row, 0]), look) for row, look in looks.items()}
+    owners = (picture.owners * (picture.cover > 0.5))[0, 0].int().numpy()
+    return owners * np.isin(owners, list(vehicles)), vehicles
 
 
 class Timing(NamedTuple):
@@ -240,7 +245,7 @@ class Timing(NamedTuple):
     num_frames: int
 
 
-def timed_translation(model: Path, labels: str, folder: Path, checkout: Path | None = None) -> Timing:
+def timed_translation(model: Path, labels: str, folder: Path, checkout: Path | None = None, options: Sequence[str] = ()) -> Timing:
     """Run the command, with its result in a folder."""
     line = [
         sys.executable,
@@ -255,6 +260,7 @@ def timed_translation(model: Path, labels: str, folder: Path, checkout: Path | N
         "-o",
         str(folder / "out.mp4"),
         "--overwrite",
+        *options,
     ]
     started = time.perf_counter()
     with subprocess.Popen(line, stdout=subprocess.PIPE, env=environment_of(checkout)) as process:
@@ -281,6 +287,39 @@ class Benchmark:
     @functools.cached_property
     def _look(self) -> torch.Tensor:
         return look_tokens(self._stills)
+
+    def labels(self, who: Contestant) -> None:
+        """Compare the drawn objects with the label maps."""
+        for maps in (*self._filmed, *self._further):
+            is_drawn = who.video(maps).is_drawn
+            if not is_drawn.size:
+                is_drawn = np.isin(street_truth.maps_in(who.annotations(maps) / "labels"), street_truth.OBJECTS)
+            _, height, width = maps.classes.shape
+            show(who.name, maps.name, street_truth.label_scores(is_drawn[:, :height, :width], maps.classes))
+
+    def truth(self, who: Contestant) -> None:
+        """Compare the annotations with the frames."""
+        if who.checkout is not None:
+            return
+        errors, is_found, is_written = [], [], []
+        for maps in self._filmed:
+            frames, folder = who.video(maps).frames, who.annotations(maps)
+            found, written = street_truth.box_matches(frames, folder)
+            errors, is_found, is_written = (
+                [*errors, street_truth.flow_error(frames, folder)],
+                is_found + found,
+                is_written + written,
+            )
+            if self._pictures:
+                middle, instances = len(frames) // 2, street_truth.maps_in(folder / "instances")
+                images.write_png(
+                    self._pictures / f"{maps.name} {who.name} truth.png", street_truth.overlaid(frames[middle], instances[middle])
+                )
+        boxes = {
+            f"of {len(is_found)} boxes found": np.mean(is_found),
+            f"of {len(is_written)} detections written": np.mean(is_written),
+        }
+        show(who.name, "truth", {"flow error": np.mean(errors), **boxes})
 
     def real(self, who: Contestant) -> None:
         """Compare with the filmed frames."""
@@ -362,11 +401,17 @@ class Benchmark:
 
     def speed(self, who: Contestant) -> None:
         """Time one frame and all frames; their difference is the time of the further frames."""
+        self._speed(who, "speed")
+        if who.checkout is None:
+            self._speed(who, "speed, rain at night", ("--weather", "rain", "--light", "night"))
+
+    def _speed(self, who: Contestant, title: str, options: Sequence[str] = ()) -> None:
         with tempfile.TemporaryDirectory() as scratch:
             folder = Path(scratch)
             join_drives(self._root, folder, 1)
             _, first, whole = (
-                timed_translation(who.path, f"{folder / 'labels'}{part}", folder, who.checkout) for part in ("[0:1]", "[0:1]", "")
+                timed_translation(who.path, f"{folder / 'labels'}{part}", folder, who.checkout, options)
+                for part in ("[0:1]", "[0:1]", "")
             )
         count = whole.num_frames - first.num_frames
         scores = {
@@ -376,7 +421,7 @@ class Benchmark:
             "CPU s for one frame": first.cpu_seconds,
             "MiB": whole.peak_mib,
         }
-        show(who.name, "speed", scores)
+        show(who.name, title, scores)
 
 
 def main() -> None:

@@ -9,6 +9,7 @@ import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from fractions import Fraction
+from pathlib import Path
 from typing import Any, NamedTuple
 from unittest.mock import patch
 
@@ -16,17 +17,40 @@ import numpy as np
 
 import vidgen
 from vidgen.media import labels
-from vidgen.models.vid2vid.generators.street_hd import foreground
+from vidgen.models.vid2vid.generators.street_hd import fast, foreground
 from vidgen.models.vid2vid.generators.street_hd.catalog import FOCAL_LENGTH
+from vidgen.models.vid2vid.generators.street_hd.object_coordinates import Crops
 
 _LAST_CITYSCAPES_ID = 34
 
 
 class Video(NamedTuple):
-    """Frames uint8 [T,H,W,3], and a row [frame, identity, pixels of the longer side] for each object that a frame shows."""
+    """Frames uint8 [T,H,W,3], and a row [frame, identity, pixels of the longer side] for each object that a frame shows.
+
+    Attributes:
+        is_drawn: where street-hd has drawn objects, bool [T,H,W] with its padding; empty for other models.
+    """
 
     frames: np.ndarray
     objects: np.ndarray
+    is_drawn: np.ndarray
+
+
+@contextmanager
+def drawn_outlines() -> Iterator[list[np.ndarray]]:
+    """Collect where street-hd draws objects on one thread, by drawing them once more without their shadows."""
+    masks, covered = [], fast.covered
+
+    def noted(textures: Any, sheet: Any, surfaces: Any, image: Any, flow: Any) -> Any:
+        maps = sheet.maps.clone()
+        maps[:, Crops._fields.index("shadow")] = 0
+        masks.append(
+            covered(textures, sheet._replace(maps=maps), surfaces, image.clone(), flow.clone()).opacity[0, 0].numpy() > 0.5
+        )
+        return covered(textures, sheet, surfaces, image, flow)
+
+    with patch.object(fast, "covered", noted):
+        yield masks
 
 
 @contextmanager
@@ -42,11 +66,15 @@ def drawn_objects() -> Iterator[list[Any]]:
         yield tables
 
 
-def video_of(model: vidgen.Model, classes: np.ndarray, fps: float, **options: Any) -> Video:
+def video_of(model: vidgen.Model, classes: np.ndarray, fps: float, annotations: Path | None = None, **options: Any) -> Video:
     """Translate maps of Cityscapes' ids. A street model paints lane markings only if the table has none."""
     table = labels.named("cityscapes_lanes" if classes.max() > _LAST_CITYSCAPES_ID else "cityscapes")
-    with drawn_objects() as tables:
-        frames = np.stack(list(model.translate(classes, table=table, frame_rate=Fraction(fps), **options)))
+    translation, made = model.translate(classes, table=table, frame_rate=Fraction(fps), **options), []
+    with drawn_objects() as tables, drawn_outlines() as masks:
+        if annotations is None:
+            made += translation
+        else:
+            translation.save(annotations.with_suffix(".mp4"), annotations=annotations, on_frame=lambda one: made.append(one.pixels))
 
     rows, edge = [], np.arctan(0.5 / FOCAL_LENGTH)
     for number, objects in enumerate(tables):
@@ -56,7 +84,7 @@ def video_of(model: vidgen.Model, classes: np.ndarray, fps: float, **options: An
         sides_px = np.maximum(width, height) * FOCAL_LENGTH * classes.shape[2]
         shows = is_drawn & (np.abs(angle) - width / 2 < edge)
         rows += [(number, *pair) for pair in zip(objects.identity[0, shows, 0].tolist(), sides_px[shows], strict=True)]
-    return Video(frames, np.array(rows).reshape(-1, 3))
+    return Video(np.stack(made), np.array(rows).reshape(-1, 3), np.array(masks))
 
 
 if __name__ == "__main__":

@@ -37,6 +37,7 @@ from vidgen.animation.images import resize_mask
 from vidgen.labeling.street import StreetLabeler, StreetLabels
 from vidgen.media.imaging.areas import connected_to, enclosed_by, flat_share
 from vidgen.media.imaging.masks import Component, blurred, components, distance_to, grown, share_by_component, union, without_small
+from vidgen.system import heap
 
 _SOLIDS = ("still", "ground", "being", "thing", "lettering", "cloth", "plant")
 _RIGID = ("being", "lettering", "thing")
@@ -92,6 +93,7 @@ class PhotoContents:
     def _recognized(self) -> head.Recognition:
         if self._recognition is None:
             self._recognition = head.recognize(self.photo)
+            heap.release_freed_memory()  # before SAM needs its own
         return self._recognition
 
     def probability(self, *names: str) -> np.ndarray:

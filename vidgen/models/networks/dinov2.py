@@ -47,8 +47,8 @@ class Dinov2Features(nn.Module):
         try:
             self._patches = patch_layer(tensors, f"{_PATCHES}.weight", tensors[f"{_PATCHES}.bias"])
             self._token, self._positions = (
-                tensors["embeddings.cls_token"].float(),
-                tensors["embeddings.position_embeddings"].float(),
+                tensors["embeddings.cls_token"].float().clone(),
+                tensors["embeddings.position_embeddings"].float().clone(),
             )
             self._blocks = encoder_blocks(_folded(tensors), _LAYERS, _NAMES, _NAME, eps=1e-6)
         except KeyError as error:
@@ -81,13 +81,16 @@ class Dinov2Features(nn.Module):
 
 
 def _folded(tensors: Tensors) -> Tensors:
-    """The tensors for plain transformer blocks: one projection for the attention, and each scale in the layer before it."""
-    folded = dict(tensors)
+    """The tensors for plain transformer blocks: one projection for the attention, and each scale in the layer before it.
+
+    All are copies, so that a file that is mapped into memory does not stay there beside them.
+    """
+    folded = {name: value.to(torch.float32, copy=True) for name, value in tensors.items() if ".attention.attention." not in name}
     for layer in (name.removesuffix("norm1.weight") for name in tensors if name.endswith("norm1.weight")):
         for kind in ("weight", "bias"):
             parts = [tensors[f"{layer}attention.attention.{part}.{kind}"] for part in ("query", "key", "value")]
             folded[f"{layer}self_attention.in_proj_{kind}"] = torch.cat(parts)
             for number, last in enumerate(("attention.output.dense", "mlp.fc2"), 1):
                 scale = tensors[f"{layer}layer_scale{number}.lambda1"].float()
-                folded[f"{layer}{last}.{kind}"] = tensors[f"{layer}{last}.{kind}"] * (scale[:, None] if kind == "weight" else scale)
+                folded[f"{layer}{last}.{kind}"] *= scale[:, None] if kind == "weight" else scale
     return folded

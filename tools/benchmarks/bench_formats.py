@@ -50,7 +50,7 @@ def _with_vidgen(clip: Path, out: Path) -> None:
 
 
 def _with_openimageio(clip: Path, out: Path) -> None:
-    for index in range(len(list(clip.parent.iterdir()))):
+    for index in range(len(list(clip.parent.glob(f"*{clip.suffix}")))):
         file, copy = oiio.ImageInput.open(str(clip) % index), oiio.ImageOutput.create(str(out) % index)
         copy.open(str(out) % index, file.spec())
         copy.write_image(file.read_image("float"))

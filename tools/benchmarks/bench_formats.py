@@ -1,6 +1,6 @@
 """The CPU time of reading and writing 2K frames, beside that of OpenImageIO or PyAV alone.
 
-    python tools/benchmarks/bench_formats.py
+    python tools/benchmarks/bench_formats.py [FORMAT ...]
 
 Each copies a clip into a new one with the same settings. PyAV alone converts to RGB and back, as any program that changes pixels.
 The check is the further pass by which commands find a damaged video before their own work.
@@ -8,6 +8,8 @@ The check is the further pass by which commands find a damaged video before thei
 
 from __future__ import annotations
 
+import os
+import sys
 import tempfile
 import time
 from collections.abc import Callable
@@ -24,12 +26,12 @@ from vidgen.media.encoding import encoding_of
 from vidgen.media.frames import open_sink, open_source, write_native
 from vidgen.system import cpus
 
-SIZE = (1080, 2048)
+SIZE, _NUM_TURNS = (1080, 2048), 2
 FORMATS = {
-    "OpenEXR": ("%d.exr", Color(bits=16, is_float=True), 8),
+    "OpenEXR": ("%d.exr", Color(bits=16, is_float=True), 6),
     "DPX": ("%d.dpx", Color(bits=10), 8),
-    "H.264": ("clip.mp4", Color(), 48),
-    "ProRes": ("clip.mov", Color(matrix=BT709, bits=10, chroma="422"), 24),
+    "H.264": ("clip.mp4", Color(), 32),
+    "ProRes": ("clip.mov", Color(matrix=BT709, bits=10, chroma="422"), 12),
 }
 """The file, its color and its frames. Opening a video costs as much as two frames, so videos have the length of a short shot."""
 
@@ -78,17 +80,22 @@ def _seconds(work: Callable[..., None], *arguments: Path) -> float:
 def main() -> None:
     """Print the table."""
     cpus.limit(1)
+    os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})  # two threads on one core's halves would count twice
     print("format     vidgen  library  ratio  check  (CPU ms for a frame)")
-    for name, (file, color, num_frames) in FORMATS.items():
+    for name in sys.argv[1:] or FORMATS:
+        file, color, num_frames = FORMATS[name]
         with tempfile.TemporaryDirectory() as scratch:
             write_clip(clip := Path(scratch, "in", file), color, num_frames)
             Path(scratch, "alone").mkdir()
-            times = (
-                _seconds(_with_vidgen, clip, Path(scratch, "own", file)),
-                _seconds(_with_openimageio if "%" in file else _with_pyav, clip, Path(scratch, "alone", file)),
-                _seconds(open_source(clip).check),
-            )
-        own, alone, check = (1000 * seconds / num_frames for seconds in times)
+            times = [
+                (
+                    _seconds(_with_vidgen, clip, Path(scratch, f"own{turn}", file)),
+                    _seconds(_with_openimageio if "%" in file else _with_pyav, clip, Path(scratch, "alone", file)),
+                    _seconds(open_source(clip).check),
+                )
+                for turn in range(_NUM_TURNS)
+            ]
+        own, alone, check = 1000 * np.min(times, axis=0) / num_frames
         print(f"{name:10} {own:6.0f} {alone:8.0f} {own / alone:6.2f} {check:6.0f}")
 
 

@@ -46,6 +46,8 @@ _HARMLESS = {
     *("dpx:Transfer", "dpx:Colorimetric", "dpx:FrameRate", "dpx:FramePosition"),
 }
 """All that an anonymized result keeps. Any other attribute can hold a position in any encoding."""
+_STRIP_VALUES = 1 << 16
+"""So many are converted at a time, which stay in the CPU's cache."""
 _DENSITY = 72.0
 _DROP_FRAME = 0x40
 TIMECODE = re.compile(r"[0-2]\d:[0-5]\d:[0-5]\d[:;][0-2]\d")
@@ -428,7 +430,8 @@ def write(
         OutputError: the file cannot be written.
     """
     oiio, inheritance = _library(), inheritance or Inheritance()
-    values = _stored_values(pixels, color, suffix)
+    strips = np.array_split(pixels, min(len(pixels), 1 + pixels.size // _STRIP_VALUES))
+    values = np.concatenate([_stored_values(strip, color, suffix) for strip in strips])
     spec = oiio.ImageSpec(
         values.shape[1], values.shape[0], values.shape[2], {"e": "half", "f": "float"}.get(values.dtype.char, values.dtype.name)
     )

@@ -223,7 +223,7 @@ class ImageSource(_FileSource):
     @property
     def color(self) -> Color:
         if self._color is None:
-            first = images.read_native(self.files[0]).color
+            first = (film.read_header if images.is_dpx_or_exr(self.files[0]) else images.read_native)(self.files[0]).color
             # Optimizers save the opaque frames of a sequence without an alpha channel.
             others = filter(images.is_image, spread_over(self.files[1:], _NUM_SAMPLED_FOR_ALPHA))
             self._color = replace(first, has_alpha=first.has_alpha or any(map(images.has_alpha, others)))

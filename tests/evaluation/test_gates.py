@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +14,8 @@ from tests.evaluation.test_measure import pan, save
 from vidgen.app.cli import main
 from vidgen.errors import InputError, PartialFailure, VidgenError
 from vidgen.evaluation import evaluate, rank_videos, read_reports
+from vidgen.media.color import Color
+from vidgen.media.frames import open_sink
 from vidgen.models.weights import hub, lite0
 
 
@@ -88,3 +91,19 @@ def test_short_label_maps_are_refused_before_a_frame_is_measured(tmp_path: Path,
     monkeypatch.delattr("vidgen.evaluation.maps.LabelMaps.step")
     with pytest.raises(InputError, match="maps: has fewer frames than the video"):
         evaluate(save(tmp_path / "video", list(frames)), label_maps=maps, labels="cityscapes", fast=True, cache=None)
+
+
+@pytest.mark.parametrize(
+    ("pattern", "color", "levels", "decibels"),
+    [("%d.png", Color(bits=16), (100, 100.255), 60), ("%d.exr", Color(bits=32, is_float=True), (300, 325.5), 20)],
+    ids=["between two levels", "above white"],
+)
+def test_the_psnr_counts_errors_that_8_bits_would_hide(
+    tmp_path: Path, pattern: str, color: Color, levels: tuple[float, float], decibels: float
+) -> None:
+    for name, level in zip(("output", "target"), levels, strict=True):
+        with open_sink(tmp_path / name / pattern, time_base=Fraction(1, 25), frame_rate=Fraction(25), color=color) as sink:
+            for index in range(2):
+                sink.write(np.full((16, 16, 3), level, np.float32), index)
+    report = evaluate(tmp_path / "output", target=tmp_path / "target", metrics=["psnr"], kind="pictures", cache=None)
+    assert report.metrics["psnr"].value == pytest.approx(decibels, abs=0.3)

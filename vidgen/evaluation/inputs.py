@@ -28,6 +28,7 @@ from vidgen.media.clock import at_rate, has_clock, timed
 from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource, ImageSource, VideoSource, list_sources, open_source
 from vidgen.media.labels import LabelTable
 from vidgen.media.partners import check_numbers, with_one_matrix
+from vidgen.media.working import WHITE, WorkingSource
 
 log = logging.getLogger(__name__)
 
@@ -152,6 +153,7 @@ class Inputs:
         """
         frames_of = {name: self.in_step(stream) for name, stream in self._streams.items()} | {"output": self._timed_output()}
         streams = {name: self._decoded(name, stream) for name, stream in frames_of.items()}
+        deep = self._deep_pairs()
         while True:
             pixels = {name: frame for name, stream in streams.items() if (frame := next(stream, None)) is not None}
             ended = [name for name in streams if name not in pixels]
@@ -166,7 +168,16 @@ class Inputs:
                 content.update(np.ascontiguousarray(pixels[name]).data)
             self.num_frames += 1
             frames = {name: as_tensor(frame, self.size) for name, frame in pixels.items() if name != "labels"}
-            yield temporal.Frames(**frames, pixels=pixels)
+            yield temporal.Frames(**frames, pixels=pixels, deep=next(deep, ()))
+
+    def _deep_pairs(self) -> Iterator[tuple[np.ndarray, ...]]:
+        """Read the output and the target again, if 8 bits would round their difference away or clip their highlights."""
+        pair = [stream for name in ("output", "target") if isinstance(stream := self._streams.get(name), VideoSource | ImageSource)]
+        if len(pair) < 2 or all(clip.color.bits <= 8 for clip in pair) or (self._paper and self._paper.crops_larger_output):
+            return
+        highest = None if any(clip.color.is_float for clip in pair) else WHITE
+        for frames in zip(*(self.in_step(WorkingSource(clip)) for clip in pair), strict=False):
+            yield tuple(frame.pixels.clip(0, highest) for frame in frames)
 
     def _cropped(self, output: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
         """Cut an output that covers (height, width) to that size. Any other is left as it is, to be refused."""

@@ -24,7 +24,7 @@ _MIN_BARS = 0.02
 
 @dataclass
 class FidelityMeter(Meter):
-    """Fidelity to the frames of the target, and to their changes. Frames keep their size, since reducing them hides noise.
+    """Fidelity to the frames of the target, and to their changes. Frames keep their size and depth, or errors would be hidden.
 
     Attributes:
         chosen: names of the catalog; those of other meters are ignored.
@@ -54,10 +54,10 @@ class FidelityMeter(Meter):
 
     def _unreduced(self, frames: Frames) -> tuple[Tensor, Tensor]:
         assert frames.target is not None
-        pair = [frames.pixels[role] for role in ("output", "target")] if frames.pixels else []
+        pair = frames.deep or ([frames.pixels[role] for role in ("output", "target")] if frames.pixels else [])
         height, width = min((pixels.shape[:2] for pixels in pair), default=frames.output.shape[-2:])
         self.size = height, width
-        if frames.output.shape[-2:] == self.size:
+        if frames.output.shape[-2:] == self.size and not frames.deep:
             return frames.output, frames.target
         output, target = (quality.shrink(torch.tensor(pixels).permute(2, 0, 1)[None] / 255, height, width) for pixels in pair)
         return output.contiguous(), target.contiguous()

@@ -159,12 +159,14 @@ class Frames:
 
     Attributes:
         pixels: the same by name, as they were read: uint8 [H,W,3], and label maps as classes.
+        deep: the output and the target with all of their levels, if either has more than 8 bits; see `WorkingSource`.
     """
 
     output: Tensor
     source: Tensor | None = None
     target: Tensor | None = None
     pixels: Mapping[str, np.ndarray] = field(default_factory=dict)
+    deep: tuple[np.ndarray, ...] = ()
 
     def key(self, name: str) -> int:
         """A number that identifies what a frame shows, for drawing samples.

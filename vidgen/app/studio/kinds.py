@@ -69,7 +69,7 @@ def _origin(reels: Mapping[str, Reel], name: str) -> str:
     """Return the reel of which one is the steadied version, or else itself."""
     result = reels[name].result
     before = result.record.before if result is not None and result.record.kind == "steadied" else None
-    return _origin(reels, before) if before in reels and before != name else name
+    return _origin(reels, before) if before is not None and before in reels else name
 
 
 def _kind(reel: Reel) -> VideoKind | None:

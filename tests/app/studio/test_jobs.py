@@ -144,7 +144,7 @@ def test_several_videos_are_told_apart_by_kind_and_a_copy_with_sound_counts_once
     gray = write_clip(Path("gray.mp4"), [frame[..., [0, 0, 0]] for frame in smooth_frames(6, *SIZE)])
     project = dropped(client, {"a.mp4": filmed, "a-audio.mp4": filmed, "b.mkv": Path("ids.mkv"), "c.mp4": gray})
     assert (project["name"], [reel["has_maps"] for reel in project["reels"]]) == ("a, b, c", [False, True, False])
-    reels = client.get(f"/{project['id']}/checks").json["reels"]
+    reels = client.get(f"/{project['id']}/checks").json["subjects"]
     assert [(reel["kind"], reel["lacks"]) for reel in reels.values()] == [("pictures", None), ("labels", None), (None, "kind")]
     assert "choose whether" in client.send("POST", f"/{project['id']}/checks", {"videos": ["video-3"]}).json["error"]
 

@@ -54,7 +54,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
 
     @app.get("/api/projects/{name}/checks")
     def list_checks(name: str) -> dict[str, Any]:
-        """The `videos` that were checked, the best of each kind first, and the `rankings` by kind; what all `reels` hold."""
+        """The `videos` that were checked, the best of each kind first, and the `rankings` by kind; what all `subjects` hold."""
         checks = Checks.of(studio.projects.get(name))
         videos, rankings = [], {}
         for kind in dict.fromkeys(checks.subjects[reel].kind for reel in checks.reports):
@@ -62,8 +62,8 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
             videos += [{"id": reel, "command": checks.command([reel]), **_described(report)} for reel, report in reports.items()]
             if len(reports) > 1:
                 rankings[kind] = {"conclusion": checks.conclusion(reports), "command": checks.command(reports)}
-        reels = {reel: {"kind": subject.kind, "lacks": subject.lacks} for reel, subject in checks.subjects.items()}
-        return {"videos": videos, "rankings": rankings, "reels": reels, "outdated": checks.outdated()}
+        subjects = {reel: {"kind": subject.kind, "lacks": subject.lacks} for reel, subject in checks.subjects.items()}
+        return {"videos": videos, "rankings": rankings, "subjects": subjects, "outdated": checks.outdated()}
 
     @app.get("/api/projects/{name}/scores.csv")
     def read_table(name: str, kind: VideoKind) -> Response:

@@ -16,13 +16,13 @@ const QUESTIONS = {
   kind: "This video is gray, or in the colors of a depth map. What does it hold? Each kind has its own scores.",
   footage: "Maps are measured along the motion of the footage that they were made from.",
 };
-let checks = { videos: [], rankings: {}, reels: {}, outdated: [] };
+let checks = { videos: [], rankings: {}, subjects: {}, outdated: [] };
 let chosen = null; // a reel
 let spotted = null; // the finding whose place is shown
 
 const checkOf = (id) => checks.videos.find((video) => video.id === id);
-const kindOf = ({ id }) => checks.reels[id]?.kind;
-const isReady = ({ id }) => !checks.reels[id]?.lacks;
+const kindOf = ({ id }) => checks.subjects[id]?.kind;
+const isReady = ({ id }) => !checks.subjects[id]?.lacks;
 const rankingOf = (reel) => checks.rankings[kindOf(reel)];
 const points = (video) => video?.score ?? "–";
 const candidates = () => state.project.reels.filter(canBeChecked);
@@ -78,7 +78,7 @@ function showScore() {
 }
 
 function showKind() {
-  const { kind, lacks } = checks.reels[chosen.id] ?? {};
+  const { kind, lacks } = checks.subjects[chosen.id] ?? {};
   const areGivenMaps = !chosen.file && kind && kind !== "pictures";
   $("question").textContent = QUESTIONS[lacks] ?? "";
   $("kinds").hidden = Boolean(chosen.file);

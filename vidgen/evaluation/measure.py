@@ -41,6 +41,7 @@ from vidgen.evaluation.metrics.fidelity import AlignmentMeter, FidelityMeter, fi
 from vidgen.evaluation.metrics.learned import MetricNetworks, NetworkMeter, network_scores
 from vidgen.evaluation.metrics.motion import Engine, MotionCache
 from vidgen.evaluation.metrics.programs import load_program
+from vidgen.evaluation.metrics.quality import MAX_DECIBELS
 from vidgen.evaluation.metrics.score import METRICS, Need, Score, base_of
 from vidgen.evaluation.metrics.segmentation import InputRange, SegmentationMeter, Segmenter, accuracy
 from vidgen.evaluation.networks import WeightsFile, at_hand, load_networks, missing_weights
@@ -681,6 +682,9 @@ class _Evaluator:
 
 def _remarks(inputs: Inputs, scores: Mapping[str, Score], blank: Sequence[bool]) -> list[str]:
     digests = inputs.digests
+    psnr = scores.get("psnr", Score(None)).value
+    if psnr is not None and psnr < MAX_DECIBELS:  # the digests are of 8 bits
+        del digests["target"]
     remarks = [
         f"the output is the {name} itself, pixel for pixel"
         for name in ("source", "target")

@@ -106,6 +106,7 @@ def _latex(comparison: ModelComparison) -> str:
         r"\begin{table*}",
         r"\centering\small",
         rf"\caption{{{escaped(_caption(comparison))}}}",
+        r"\smallskip",
         rf"\begin{{tabular}}{{l{'r' * (len(heading) - 1)}}}",
         r"\toprule",
         line(heading),

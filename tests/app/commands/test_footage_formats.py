@@ -256,7 +256,7 @@ def test_a_lamp_shines_on_after_a_new_grade(run):
 def test_each_clip_of_a_batch_gets_a_format_that_fits():
     Path("clips").mkdir()
     write_video(Path("clips/plain.mov"), shot(), "libx264", "yuv420p"), write_video(Path("clips/deep.mov"), shot())
-    write_video(Path("clips/camera.mp4"), shot(), "libx264", "yuv422p")
+    write_video(Path("clips/camera.mp4"), shot(), "libx264", "yuv422p10le")
     write_exr("clips/lit", lit(shot()))
     assert cli.main(["deflicker", "clips", "-o", "out"]) == 0
     assert [Path("out", name).is_file() for name in ("plain.mp4", "deep.mov", "lit/shot.1001.exr")] == [True] * 3

@@ -107,3 +107,4 @@ def test_the_psnr_counts_errors_that_8_bits_would_hide(
                 sink.write(np.full((16, 16, 3), level, np.float32), index)
     report = evaluate(tmp_path / "output", target=tmp_path / "target", metrics=["psnr"], kind="pictures", cache=None)
     assert report.metrics["psnr"].value == pytest.approx(decibels, abs=0.3)
+    assert not any("itself" in remark for remark in report.verdict.remarks)

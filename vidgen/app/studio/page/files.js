@@ -66,7 +66,6 @@ export function send(path, files) {
 
 // The box that a drop goes into, if any. The start page has only one, so all of it counts.
 function targetAt({ clientX: x, clientY: y }) {
-  if (document.querySelector("dialog[open]")) return undefined;
   const distance = (box) => {
     const { left, top, right, bottom } = box.getBoundingClientRect();
     return box === $("dropzone") ? 0 : Math.hypot(Math.max(left - x, 0, x - right), Math.max(top - y, 0, y - bottom));
@@ -79,6 +78,7 @@ for (const kind of ["dragover", "dragleave", "drop"]) {
   addEventListener(kind, guarded(async (event) => {
     if (event.target.matches?.("dialog input") || !event.dataTransfer.types.includes("Files")) return;
     event.preventDefault(); // the browser would leave the page for the file
+    if (document.querySelector("dialog[open]")) return; // beside its field
     const target = targetAt(event);
     for (const box of targets.keys()) box.classList.toggle("over", kind === "dragover" && box === target);
     if (kind !== "drop") return;

@@ -23,6 +23,7 @@ addEventListener("updated", () => {
   const { project, mode } = state;
   $("title").textContent = project?.name ?? "";
   document.title = [project?.name, "vidgen studio"].filter(Boolean).join(" – ");
+  $("save").disabled = !mode.canSave?.();
   if (!project) return;
   const offered = offers();
   for (const tab of all("nav button")) {
@@ -30,7 +31,6 @@ addEventListener("updated", () => {
     tab.disabled = !offered[tab.dataset.mode];
   }
   $("archive").href = route("archive");
-  $("save").disabled = !mode.canSave?.();
   const missed = Object.entries(project.overlooked).map(([name, runs]) => {
     const frames = runs.map(([first, last]) => (first === last ? first : `${first}–${last}`)).join(", ");
     return `Check frames ${frames}: they show a person or a vehicle for which “${name}” was not found.`;

@@ -162,3 +162,9 @@ def test_sound_that_must_be_converted_is_refused_if_it_is_damaged(tmp_path):
     with pytest.raises(InputError, match="would lose its damaged parts of the sound"):
         copied(open_source(path), tmp_path / "b.webm")
     assert copied(open_source(path), tmp_path / "b.webm", allow_loss=True).audio is not None
+
+
+def test_the_chroma_of_broadcast_video_with_8_bits_is_kept_by_default(tmp_path):
+    source = video(tmp_path / "a.mov", "mpeg2video", "yuv422p")
+    assert default_suffix(source, Request()) == ".mov"
+    assert [copied(source, tmp_path / name).color.chroma for name in ("b.mov", "b.mkv", "b.mp4")] == ["422", "422", "420"]

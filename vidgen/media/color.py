@@ -98,6 +98,11 @@ class Color:
         return self.is_srgb and self.bits == 8
 
     @property
+    def needs_its_chroma(self) -> bool:
+        """Whether 4:2:0 would be a loss beyond that of compression: in deep footage, and in the 4:2:2 of broadcast cameras."""
+        return self.bits > 8 or self.chroma == "422"
+
+    @property
     def is_writable(self) -> bool:
         """Whether an encoder can be given these values."""
         has_codes = self.primaries in range(256) and self.transfer in range(256) and self.matrix in (RGB, *_LUMA_SHARES)

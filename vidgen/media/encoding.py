@@ -140,10 +140,10 @@ def encoding_of(
         encoding = Encoding("libvpx-vp9", "yuva420p" if has_alpha else "yuv420p", {"b:v": "0", "row-mt": "1", **_VP9[quality]})
     elif suffix == ".mov" and not needs_mpeg and (has_alpha or (color.bits > 8 and color.chroma == "444")):
         encoding = Encoding("prores_ks", "yuva444p10le" if has_alpha else "yuv444p10le", {"profile": "4444"})
-    elif suffix == ".mov" and not needs_mpeg and color.bits > 8 and color.chroma == "422":
+    elif suffix == ".mov" and not needs_mpeg and color.chroma == "422":
         encoding = Encoding("prores_ks", "yuv422p10le", {"profile": "hq" if quality == "good" else "proxy"}, even=True)
     else:
-        chroma = color.chroma if suffix != ".mp4" and color.bits > 8 else "420"
+        chroma = color.chroma if suffix != ".mp4" and color.needs_its_chroma else "420"
         if presentation.field_order and size[0] % 4 in (1, 2) and chroma == "420":  # each field needs an even number of rows
             chroma = "422"
         layout = f"yuv{chroma}p{'10le' if color.bits > 8 else ''}"

@@ -195,7 +195,7 @@ def _plan_pixels(source: FrameSource, suffix: str, request: Request) -> Plan:
         "colors outside sRGB": (color.is_srgb and not own.is_srgb, COLOR),
         "highlights above white": (own.is_float and suffix != film.EXR, DEPTH),
         f"depth of {own.bits} bits": (bits < own.bits, DEPTH),
-        f"chroma of {':'.join(own.chroma)}": (8 < own.bits <= bits and chroma < own.chroma, DEPTH),
+        f"chroma of {':'.join(own.chroma)}": (own.needs_its_chroma and own.bits <= bits and chroma < own.chroma, DEPTH),
         "levels above white": (own.bits > 8 and own.matrix != RGB and is_rgb_file and bits > 8, DEPTH),
     }
     causes = {what: Cause.FORMAT if name in keep else Cause.MEANT for what, (is_lost, name) in losses.items() if is_lost}

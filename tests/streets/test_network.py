@@ -70,7 +70,7 @@ def test_the_flow_moves_each_frame_onto_the_next(truth):
     flow, is_valid = read_flow(truth / "flow_backward/00005.png")
     flow, is_valid = flow.permute(1, 2, 0).contiguous().numpy(), is_valid.squeeze().numpy()
     assert is_valid.mean() > 0.8
-    assert np.abs(warp(before, flow) - now)[is_valid].mean() < 0.4 * np.abs(before - now)[is_valid].mean()
+    assert np.abs(warp(before, flow) - now)[is_valid].mean() < 0.35 * np.abs(before - now)[is_valid].mean()
 
 
 def test_the_depth_and_the_cameras_are_near_the_true_ones(truth, scenes):

@@ -2,6 +2,6 @@
 
     label maps -> the network's steps -> Shown -> `canvas` -> Drawing -> lighting -> PaintedCanvas -> frame, annotations
 
-`canvas` describes what the network has drawn as the renderer's G-buffer, with the help of `bodies` and `surfaces`. `model` and
-`session` add the options, and find the vehicles that are to be painted.
+`canvas` describes what the network has drawn as the renderer's G-buffer, with the help of `objects`, `bodies`, `surfaces` and
+`flow`. `model` and `session` add the options, and find the vehicles that are to be painted.
 """

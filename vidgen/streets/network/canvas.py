@@ -14,9 +14,9 @@ from vidgen.media.geometry.pinhole import Pinhole
 from vidgen.media.imaging.run_lengths import RunLengths
 from vidgen.media.imaging.weather import Weather
 from vidgen.media.label_roles import roles_of
-from vidgen.models.vid2vid.generators.street_hd import background, grids, perception, walls
+from vidgen.models.vid2vid.generators.street_hd import background, grids, outlines, perception, walls
 from vidgen.models.vid2vid.generators.street_hd.catalog import CAMERA_HEIGHT_M, FOCAL_LENGTH, Surface
-from vidgen.models.vid2vid.generators.street_hd.network import StreetNetwork
+from vidgen.models.vid2vid.generators.street_hd.network import StreetNetwork, shares_of
 from vidgen.models.vid2vid.generators.street_hd.steps import Shown
 from vidgen.streets.annotations.formats import CLASS_NAMES
 from vidgen.streets.canvas import PaintedCanvas
@@ -24,6 +24,7 @@ from vidgen.streets.drawing.drawing import Drawing, Surfaces
 from vidgen.streets.drawing.geometry import HOOD_M, SceneryGeometry
 from vidgen.streets.lighting.daylight import Daylight
 from vidgen.streets.lighting.stage import Lighting
+from vidgen.streets.network.flow import Background, texture_flow
 from vidgen.streets.network.objects import Objects, depth_of, poles_of
 from vidgen.streets.network.surfaces import Sky, material_of, without_sky
 from vidgen.streets.planning.plan import Plan
@@ -71,10 +72,14 @@ class NetworkCanvas:
     Their labels are those of Cityscapes.
     """
 
-    def __init__(self, network: StreetNetwork, seed: int, daylight: Daylight | None, weather: Weather | None) -> None:
+    def __init__(
+        self, network: StreetNetwork, seed: int, daylight: Daylight | None, weather: Weather | None, *, for_annotations: bool
+    ) -> None:
         self._network, self._seed, self._daylight, self._weather = network, seed, daylight, weather
         self._is_lit = daylight is not None or weather is not None
         self._objects = Objects(for_lighting=self._is_lit)
+        self._for_annotations = for_annotations
+        self._background: Background | None = None
         self._sky = Sky()
         self._view: View | None = None
         self._lighting: Lighting | None = None
@@ -95,14 +100,15 @@ class NetworkCanvas:
         disparity = background.disparity_of(behind, scenery, of_poles, padded_size[0] / padded_size[1])
         of_trees = scenery.lots.disparity[:, walls.LAYERS.index((Surface.FOLIAGE,)), None]
         disparity = torch.where(behind == Surface.TERRAIN, disparity.maximum(of_trees), disparity)  # a bank ends at its trees
-        surfaces, chosen = (_as_bytes(maps)[size] for maps in (behind, self._network.surfaces(shown.scene.labels, estimate)))
+        unpaved = self._network.surfaces(shown.scene.labels, estimate)
+        surfaces, chosen = (_as_bytes(maps)[size] for maps in (behind, unpaved))
         depth_m = depth_of(disparity[0].cpu().numpy()[size])
         depth_m[surfaces == Surface.HOOD] = HOOD_M
         is_curb = (surfaces == Surface.ROAD) & ((chosen == Surface.PAVEMENT) | (chosen == Surface.TERRAIN))  # of the road's stone
         labels = cv2.LUT(np.where(is_curb, chosen, surfaces), _LABELS)
         geometry = Geometry(step, labels, cv2.LUT(labels, _ROLES), stixels={}, is_cut=is_cut)
 
-        classes = cv2.LUT(_as_bytes(shown.scene.labels)[size], _table_of(self._network.classes))
+        classes = _as_bytes(self._network.classes[None]).take(shown.scene.labels[0].cpu().numpy()[size])
         cast = self._objects.step(shown, frame, classes, pinhole, interval_s)
         cover = picture.cover[0, 0].cpu().numpy()[size]
         layers = poles_of(frame, is_pole[0].cpu().numpy()[size], cover, of_poles[0].cpu().numpy()) + cast.layers
@@ -114,7 +120,8 @@ class NetworkCanvas:
         world = World(self._view, before, RunLengths(labels[:1, :1]), stretches=(), curbs=[], markings=[], panels={}, fixtures=[])
         plan = Plan(geometry, pinhole, world, tuple(cast.vehicles), tuple(cast.figures), False, False, interval_s=interval_s)
         image, lit = self._surfaces(shown, frame, labels, _as_bytes(behind)) if self._is_lit else (frame, None)
-        flow = cv2.merge([plane[size] for plane in picture.flow[0].cpu().numpy()])
+        motion = self._exact_flow(shown, scenery, unpaved) if self._for_annotations else picture.flow
+        flow = cv2.merge([plane[size] for plane in motion[0].cpu().numpy()])
         return _Drawing(plan, image, shown_labels, flow, ids, _KnownScenery(geometry, depth_m), layers, lit, frame)
 
     def light(self, drawing: Drawing) -> PaintedCanvas:
@@ -124,6 +131,15 @@ class NetworkCanvas:
             self._lighting = Lighting(drawing.plan, self._daylight, self._weather, self._seed)
         image, falling = (drawing.image, None) if self._lighting is None else self._lighting.step(drawing)
         return PaintedCanvas(image, drawing.labels, drawing.flow, is_cut, drawing.ids, drawing, falling)
+
+    def _exact_flow(self, shown: Shown, scenery: background.Scenery, unpaved: torch.Tensor) -> torch.Tensor:
+        """Return the flow of the next frame's textures, given its surfaces without their curbs."""
+        picture, (_, height, width) = shown.picture, unpaved.shape
+        last = self._background
+        self._background = Background(scenery, outlines.road_edge(shares_of(unpaved), scenery.camera.horizon, height / width))
+        if last is None or picture.is_new:
+            return picture.flow
+        return torch.where(picture.cover > 0.5, picture.flow, texture_flow(last, self._background, picture.surfaces, picture.flow))
 
     def _surfaces(self, shown: Shown, frame: np.ndarray, labels: np.ndarray, surfaces: np.ndarray) -> tuple[np.ndarray, Surfaces]:
         """Return the frame with a black sky, and the rest that lighting needs, given the padded surfaces."""
@@ -151,9 +167,3 @@ def _camera_of(shown: Shown, size: tuple[int, int]) -> tuple[Pinhole, CameraStep
 
 def _as_bytes(maps: torch.Tensor) -> np.ndarray:
     return maps[0].to(torch.uint8).cpu().numpy()
-
-
-def _table_of(classes: torch.Tensor) -> np.ndarray:
-    """Return the class of each label as a byte. The last one is that of -1."""
-    known = classes.cpu().numpy().astype(np.uint8)
-    return np.pad(known, (0, 256 - len(known)), mode="edge")

@@ -75,7 +75,7 @@ class NetworkModel(Model):
             size,
             strokes=[Stroke.parse(text, size, options.on_missed_paint) for text in options.paints],
             fps=fps,
-            new_canvas=partial(self._new_canvas, options.seed, daylight, weather) if has_canvas else None,
+            new_canvas=partial(self._new_canvas, options.seed, daylight, weather, with_canvases) if has_canvas else None,
             seed=options.seed,
             table=self.label_reader(options.table, None if inputs is None else inputs.main),
             work_size=options.work_size,
@@ -84,11 +84,11 @@ class NetworkModel(Model):
             inverted=options.inverted,
         )
 
-    def _new_canvas(self, seed: int, daylight: Daylight | None, weather: Weather | None) -> NetworkCanvas:
+    def _new_canvas(self, seed: int, daylight: Daylight | None, weather: Weather | None, for_annotations: bool) -> NetworkCanvas:
         from vidgen.streets.network.canvas import NetworkCanvas
 
         assert isinstance(self.translator, StreetHdModel)
-        return NetworkCanvas(self.translator.network, seed, daylight, weather)
+        return NetworkCanvas(self.translator.network, seed, daylight, weather, for_annotations=for_annotations)
 
     def _frames(self, inputs: Inputs, options: Options, *, with_canvases: bool) -> Generator[Any, None, None]:
         """Yield `Translated` frames, or `StreetFrame`s."""

@@ -108,6 +108,7 @@ class NetworkSession(Session):
         return {**super()._condition(arrays), **({} if brush is None else {"brush": brush[None, None]})}
 
     @torch.inference_mode()
+    @torch.autocast("cpu", enabled=False)
     def _described(self, frame: np.ndarray, report: Mapping[str, Any]) -> np.ndarray | Drawing:
         check_hits(self.strokes, next(self._numbers), report)
         pixels = cv2.merge([cv2.convertScaleAbs(plane, alpha=127.5, beta=127.5) for plane in frame])  # it lies in -1..1

@@ -136,17 +136,29 @@ def rows_of(y: Tensor, width: int, road: Road, camera: Camera) -> Rows:
     disparity = (y - camera.horizon).clamp(min=MIN_DISPARITY)
     ahead_m, meters_per_width = FOCAL_LENGTH * CAMERA_HEIGHT_M / disparity, CAMERA_HEIGHT_M / disparity
     cos, sin = torch.cos(road.angle), torch.sin(road.angle)
-    bend_m = road.curvature * ahead_m * ahead_m.clamp(max=_BEND_M)
     growth = 1 / (disparity * width)
     return Rows(
         along_m=ahead_m * cos,
-        across_m=-ahead_m * sin - bend_m,
+        across_m=-ahead_m * sin - _bend_m(road, ahead_m),
         along_slope=meters_per_width * sin,
         across_slope=meters_per_width * cos,
         step_along_m=ahead_m * growth,
         pixel_m=meters_per_width / width,
         growth=growth,
     )
+
+
+def positions_of(along_m: Tensor, across_m: Tensor, road: Road, camera: Camera) -> tuple[Tensor, Tensor]:
+    """Undo `rows_of` and `ground_at`: return the x and the y at which places ahead of the camera are seen."""
+    cos, sin, ahead_m = torch.cos(road.angle), torch.sin(road.angle), along_m
+    for _ in range(3):  # the bend depends on the distance
+        straight_m = across_m + _bend_m(road, ahead_m)
+        ahead_m = (along_m * cos - straight_m * sin).clamp(min=0.1)
+    return FOCAL_LENGTH * (along_m * sin + straight_m * cos) / ahead_m, camera.horizon + FOCAL_LENGTH * CAMERA_HEIGHT_M / ahead_m
+
+
+def _bend_m(road: Road, ahead_m: Tensor) -> Tensor:
+    return road.curvature * ahead_m * ahead_m.clamp(max=_BEND_M)
 
 
 @jitable

@@ -131,7 +131,7 @@ class StreetNetwork(nn.Module):
         """Draw the background and the objects of one frame of N videos. Unless it is kept, the background may get the objects."""
         size = surfaces.shape[1], surfaces.shape[2]
         frame_height, camera = size[0] / size[1], estimate.camera
-        shares = _shares_of(surfaces)
+        shares = shares_of(surfaces)
         with without_autocast(shares):
             scenery = perception.scenery_of(estimate.memory, chances, size[1])
             colors, surfaces = fast.background_of(self.textures, surfaces, background.layout_of(scenery, shares, size[0]))
@@ -142,7 +142,7 @@ class StreetNetwork(nn.Module):
             disparity = background.disparity_of(coarse, scenery, of_poles, frame_height)
             coarse_flow = camera.flow(*grids.positions(disparity, frame_height), disparity) * (coarse[:, None] != Surface.HOOD)
 
-        shares = _shares_of(surfaces)  # now with the gaps between leaves, whose sky is as bright as any other
+        shares = shares_of(surfaces)  # now with the gaps between leaves, whose sky is as bright as any other
         shading = decoder.with_round_poles(self.shader(shares, disparity[:, None]), outlines.pole_light(shares))
         drawn = fast.shaded(colors, surfaces, shading)
         with without_autocast(shares):
@@ -174,12 +174,12 @@ class StreetNetwork(nn.Module):
     def checkerboards(self, picture: Picture, estimate: SceneEstimate, sheet: Sheet, chances: Tensor) -> Tensor:
         """Show the texture coordinates of a picture's background and objects as checkerboards."""
         surfaces, size = picture.surfaces.long(), (picture.surfaces.shape[1], picture.surfaces.shape[2])
-        layout = background.layout_of(perception.scenery_of(estimate.memory, chances, size[1]), _shares_of(surfaces), size[0])
+        layout = background.layout_of(perception.scenery_of(estimate.memory, chances, size[1]), shares_of(surfaces), size[0])
         image = background.coordinates_of(surfaces, layout).as_colors().transpose(0, 1)
         return layers.draw(None, sheet, surfaces, image, picture.flow).image
 
 
-def _shares_of(surfaces: Tensor) -> Tensor:
+def shares_of(surfaces: Tensor) -> Tensor:
     """Return the share of each surface at half the working size."""
     coarse = grids.nearest(surfaces, grids.working_size((surfaces.shape[1], surfaces.shape[2])))
     return grids.class_shares(coarse, CELL_PX // 2, len(Surface))

@@ -140,6 +140,11 @@ def lots_of(walls: Walls, width: int) -> Lots:
     return Lots(numbers.long(), (product + product_slope * aside) / disparity, step_m, disparity, top_m)
 
 
+def place_m(lots: Lots) -> Tensor:
+    """Return the meters along its layer that each column shows."""
+    return lots.across_m + lots.number * lots.across_m.new_tensor(_LOTS_M)[:, None]
+
+
 def _moved(walls: Walls, camera: Camera) -> Walls:
     """Find each column in the previous frame. That needs its disparity, so the first guess only follows the turn."""
     x = _column_positions(walls.disparity.device).expand_as(walls.disparity)

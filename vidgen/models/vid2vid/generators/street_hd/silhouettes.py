@@ -130,10 +130,12 @@ def refitted(before: Fit, is_known: Tensor, distance: Tensor, evidence: Tensor) 
         distance, evidence: [M,*CROP_SIZE], that of `Crops`, and that within the boxes that `before` gives.
     """
     is_known = is_known[:, None, None]
-    was_inside = (before.usual > 0) * evidence.abs()
-    kept = 1 - (was_inside * (evidence < 0)).sum((1, 2), keepdim=True) / (was_inside.sum((1, 2), keepdim=True) + 1)
+    shifts = _registered(distance[:, None], evidence[:, None])
+    found = _shifted(evidence[:, None], shifts, CROP_SIZE)[:, 0]
+    was_inside = (before.usual > 0) * found.abs()
+    kept = 1 - (was_inside * (found < 0)).sum((1, 2), keepdim=True) / (was_inside.sum((1, 2), keepdim=True) + 1)
     trust = ((kept - _KEPT_SHARES[0]) / (_KEPT_SHARES[1] - _KEPT_SHARES[0])).clamp(0, 1)
-    shifts = _registered(distance[:, None], evidence[:, None]) * torch.where(is_known, _BOX_RATE * trust, 1.0)
+    shifts = shifts * torch.where(is_known, _BOX_RATE * trust, 1.0)
 
     sides = 1 + before.offsets.diff(dim=2)
     offsets = ((1 - _RELAXATION * trust) * before.offsets + sides * shifts).clamp(-_MAX_OFFSET, _MAX_OFFSET)

@@ -154,7 +154,7 @@ cli = Group(
     context_settings={"help_option_names": ["-h", "--help"], "auto_envvar_prefix": "VIDGEN", "max_content_width": 110},
     params=global_options(hidden=False),
     help="Turn label maps into streets, make loops of photos and clips, and measure and edit videos, without a GPU.\n\n"
-    "street-hd is the vid2vid network: fast, trainable and live. street is the renderer: weather, night and ground truth.\n\n"
+    "street-hd makes streets, in any weather and with ground truth. The slower street also takes footage and depth maps.\n\n"
     "vidgen also trains and runs vid2vid, pix2pixHD and SinGAN. 'vidgen COMMAND -h' shows a command's usual options, and --help"
     " all of them. Each can also be set in the environment: VIDGEN_TRANSLATE_DEVICE=cpu.",
     epilog="\b\nExamples:\n  vidgen demo\n  vidgen translate street-hd demo/segmentation.mkv -o street.mp4\n"

@@ -9,6 +9,7 @@ import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from fractions import Fraction
+from importlib import import_module
 from pathlib import Path
 from typing import Any, NamedTuple
 from unittest.mock import patch
@@ -17,10 +18,15 @@ import numpy as np
 
 import vidgen
 from vidgen.media import labels
-from vidgen.models.vid2vid.generators.street_hd import fast, foreground
-from vidgen.models.vid2vid.generators.street_hd.catalog import FOCAL_LENGTH
-from vidgen.models.vid2vid.generators.street_hd.object_coordinates import Crops
 
+_PARENT = "vidgen" if Path(vidgen.__file__).with_name("vid2vid").is_dir() else "vidgen.models"
+"""The generator lies elsewhere in earlier checkouts."""
+catalog, fast, foreground = (
+    import_module(f"{_PARENT}.vid2vid.generators.street_hd.{name}") for name in ("catalog", "fast", "foreground")
+)
+FOCAL_LENGTH = catalog.FOCAL_LENGTH
+_SHADOW = 3
+"""Its place among the maps of a sheet."""
 _LAST_CITYSCAPES_ID = 34
 
 
@@ -43,7 +49,7 @@ def drawn_outlines() -> Iterator[list[np.ndarray]]:
 
     def noted(textures: Any, sheet: Any, surfaces: Any, image: Any, flow: Any) -> Any:
         maps = sheet.maps.clone()
-        maps[:, Crops._fields.index("shadow")] = 0
+        maps[:, _SHADOW] = 0
         masks.append(
             covered(textures, sheet._replace(maps=maps), surfaces, image.clone(), flow.clone()).opacity[0, 0].numpy() > 0.5
         )

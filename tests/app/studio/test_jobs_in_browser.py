@@ -150,6 +150,9 @@ def test_a_click_paints_a_car(user: User, tmp_path: Path) -> None:
     red, _, blue = shown(user.page, *NEAR_CAR)
     assert red > blue + 60
     user.looks("street-painted")
+    first = user.save(user.text("#command").split()[-1])[0].astype(int)
+    red, _, blue = first[int(NEAR_CAR[1] * first.shape[0]), int(NEAR_CAR[0] * first.shape[1])]
+    assert red > blue + 60
     user.click("#canvas", 0.5, 0.05)
     assert "no vehicle here" in user.complaint()
 

@@ -375,7 +375,8 @@ class NumpySource(FrameSource):
         times = _frame_times(name, files, may_be_stills=False) if len(files) > 1 else np.arange(total)
         self._indices = range(*cut_range(name, times, 1 / frame_rate, cut))
         self._times = times - times[self._indices.start]
-        self.name, self.paths, self.size = name, tuple(files), self._first_maps.shape[1:3]
+        height, width = self._first_maps.shape[1:3]
+        self.name, self.paths, self.size = name, tuple(files), (height, width)
         self.time_base, self.frame_rate, self.num_frames = 1 / frame_rate, frame_rate, len(self._indices)
         self.single = total == 1 and name == paths.display(files[0])
         if total == len(files):

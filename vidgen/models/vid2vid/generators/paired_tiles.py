@@ -37,7 +37,7 @@ class TiledFrame:
         self._size, self._result_size = (height, width), (self._scale * height, self._scale * width)
         if inputs.past:
             self._before = inputs.before[-1]["frames"]
-            flow = network.flow.coarse(*map(self._for_flow, (self._image, self._before)), network.color, self._result_size)
+            flow = network.flow.coarse(self._for_flow(self._image), self._for_flow(self._before), network.color, self._result_size)
             self._flow_rows = F.interpolate(flow, (flow.shape[2], self._result_size[1]), mode="bilinear")
 
     def around(self, window: Window, margin: int) -> Window:
@@ -55,7 +55,8 @@ class TiledFrame:
         image_before, frame_before = (warp_part(past, into_box) for past in (self._enlarged(self._before, box), previous(box)))
         warped, kept = self._network.keep(self._enlarged(self._image, large), drawn, image_before, frame_before)
         mask = 1 - kept * self._in_frame(large, flow)
-        return compose(Drawing(*map(inner.of, (drawn, flow, mask, warped))), raw_only=self.inputs.raw_only)
+        drawn, flow, mask, warped = map(inner.of, (drawn, flow, mask, warped))
+        return compose(Drawing(drawn, flow, mask, warped), raw_only=self.inputs.raw_only)
 
     def warped(self, window: Window, past: Reader) -> Tensor:
         """Move something of the previous frame into a window."""

@@ -60,7 +60,7 @@ nav:
       - Use vidgen from PyTorch: pytorch.md
       - Coming from vid2vid: migrating.md
   - Streets:
-      - "street-hd: the vid2vid network": recipes/street-hd.md
+      - "Make a street": recipes/street-hd.md
       - "street: the renderer": recipes/streets.md
       - Generate a drive: recipes/drives.md
       - Weather and ground truth: recipes/weather.md

@@ -96,7 +96,7 @@ def _chart(shape: Shape) -> _Chart:
     points_m = np.dstack([shares * x_m, np.broadcast_to(y_m[:, None], shares.shape), shares * z_m]).astype(np.float32)
 
     normals = cv2.blur(np.cross(*np.gradient(points_m, axis=(0, 1))), (9, 5))
-    normals /= np.linalg.norm(normals, axis=2, keepdims=True)
+    normals = normals / np.linalg.norm(normals, axis=2, keepdims=True)
     normals[: _CHART_SIZE[0] // 20] = 0, -1, 0  # the roof
     return _Chart(points_m, normals)
 

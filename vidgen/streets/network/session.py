@@ -107,14 +107,13 @@ class NetworkSession(Session):
         self._num_read += 1
         return {**super()._condition(arrays), **({} if brush is None else {"brush": brush[None, None]})}
 
-    @torch.inference_mode()
-    @torch.autocast("cpu", enabled=False)
     def _described(self, frame: np.ndarray, report: Mapping[str, Any]) -> np.ndarray | Drawing:
         check_hits(self.strokes, next(self._numbers), report)
         pixels = cv2.merge([cv2.convertScaleAbs(plane, alpha=127.5, beta=127.5) for plane in frame])  # it lies in -1..1
         if self._canvas is None:
             return fit(pixels, self.work_size, self.size)
-        return self._canvas.describe(report["shown"], fit(pixels, self.work_size, self.work_size), 1 / self._fps)
+        with torch.inference_mode(), torch.autocast(self._backend.runtime.device.type, enabled=False):
+            return self._canvas.describe(report["shown"], fit(pixels, self.work_size, self.work_size), 1 / self._fps)
 
     def _lit(self, drawn: np.ndarray | Drawing) -> np.ndarray:
         if isinstance(drawn, np.ndarray):

@@ -137,7 +137,7 @@ class Family(IntEnum):
     PLATE = 2
 
 
-FAMILY_OF_CLASS = {
+FAMILY_OF_CLASS: dict[int, Family] = {
     **dict.fromkeys((Group.CAR, Group.TRUCK, Group.BUS), Family.VEHICLE),
     **dict.fromkeys((Group.PERSON, Group.CYCLE, RIDER), Family.FIGURE),
     **dict.fromkeys((Group.SIGN, Group.LIGHT), Family.PLATE),

@@ -7,7 +7,7 @@ import torch
 from torch import Tensor
 
 from vidgen.models.kernels import choice
-from vidgen.models.kernels.formulas import clamp, floor, jitable, lerp, maximum, minimum
+from vidgen.models.kernels.formulas import Values, clamp, floor, jitable, lerp, maximum, minimum
 from vidgen.models.kernels.loops import Kernel, require_shape
 from vidgen.models.vid2vid.generators.street_hd import decoder, grids
 
@@ -89,7 +89,7 @@ def _blend(
 
 
 @jitable
-def _first_tap(position: float, length: int) -> tuple[int, float]:
+def _first_tap(position: float, length: int) -> tuple[Values, Values]:
     """Return the first of the four pixels of the packed frame around a position, and how far that lies beyond the second."""
     position = clamp(position, -2.0, np.float32(length + 1))
     whole = floor(position)
@@ -97,7 +97,7 @@ def _first_tap(position: float, length: int) -> tuple[int, float]:
 
 
 @jitable
-def _add_row(taps: np.ndarray, across: np.ndarray, down: np.ndarray, offset: float, past: np.ndarray) -> None:
+def _add_row(taps: np.ndarray, across: np.ndarray, down: np.ndarray, offset: Values, past: np.ndarray) -> None:
     red, green, blue = past[0], past[1], past[2]
     for column in range(len(across)):
         x, weight = across[column], _cubic(abs(down[column] - offset)) * (1.0 / _HALF_TOP)
@@ -115,7 +115,7 @@ def _mixed(words: tuple[int, ...], weights: tuple[float, ...], shift: int) -> fl
 
 
 @jitable
-def _level(word: int, shift: int) -> float:
+def _level(word: int, shift: int) -> Values:
     return np.float32(np.int32(word >> shift & _TOP))
 
 

@@ -29,6 +29,7 @@ from vidgen.inference.facts import Facts
 from vidgen.inference.inputs import Inputs, Video, check_further, only_frame, open_input, read_first_frames, together
 from vidgen.inference.loading import Prefer, TorchParts, load_parts
 from vidgen.inference.options import OPTION_KEYWORDS, Options, refuse_options, too_far_ahead
+from vidgen.inference.paints import Stroke
 from vidgen.inference.results import TranslatedClip
 from vidgen.inference.session import UNEDITED, Arrays, Backend, Session, WorkSize, at_most, fit, image_array, regions, working_size
 from vidgen.inference.streaming import Destination, LayOut, Translated, reporting, session_steps, write_frames
@@ -339,7 +340,7 @@ class Model:
                 hint="use the model it was exported from",
             )
         refuse_options(self.path, **specific)
-        if paints:
+        if paints and not self.takes_paints:
             raise ConfigError(
                 "`paint`: is only for the model street-hd on torch", hint=f"use street-hd in place of {self.path.stem}"
             )
@@ -354,6 +355,7 @@ class Model:
             class_name=class_name,
             inverted=inverted,
             footage=self.footage if use_footage else None,
+            strokes=[Stroke.parse(text, size, on_missed_paint) for text in paints],
         )
 
     @property

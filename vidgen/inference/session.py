@@ -17,6 +17,7 @@ import numpy as np
 from vidgen.errors import InputError
 from vidgen.inference import pipeline
 from vidgen.inference.facts import Facts
+from vidgen.inference.paints import Stroke, brush_for, check_frames, check_hits
 from vidgen.inference.styles import StyleAssignment
 from vidgen.media.color import to_uint8
 from vidgen.media.frames import Frame
@@ -94,6 +95,7 @@ class Session:
         size: (height, width) of the inputs.
         result_size: that of the results, which is larger if the model upscales.
         work_size: at which the network runs.
+        strokes: the paints of vehicles, for a network that takes them.
         is_unrounded: whether results are float32 in 0..255, or beyond, for footage that 8-bit sRGB cannot hold.
     """
 
@@ -112,6 +114,7 @@ class Session:
         class_name: str | None = None,
         inverted: bool = False,
         footage: Footage | None = None,
+        strokes: Sequence[Stroke] = (),
     ) -> None:
         self._model = model
         self._backend = backend
@@ -124,6 +127,8 @@ class Session:
         self._style = style
         self._seed = seed
         self._state: Any = None
+        self.strokes = strokes
+        self._num_frames = 0
         self._whole_video: dict[str, Frame] = {}
         self._texturer = Texturer.of(footage, size, model.facts.table)
         self._camera = self._new_camera()
@@ -156,6 +161,7 @@ class Session:
     def reset(self) -> None:
         """Start another video."""
         self._state = None
+        self._num_frames = 0
         self._texturer = self._texturer and self._texturer.restarted()
         self._camera = self._new_camera()
         self._whole_video.clear()
@@ -212,7 +218,9 @@ class Session:
 
     def draw(self, arrays: Arrays) -> np.ndarray:
         """The first half of `step`: the frame of the network, uint8 [H,W,3], or float32 if `is_unrounded`."""
+        number = self._num_frames
         frame, self._state = self._backend.step(self._condition(arrays), self._state, self._seed)
+        check_hits(self.strokes, number, getattr(self._state, "memory", {}))
         return self._picture(frame)
 
     def draw_all(
@@ -224,6 +232,7 @@ class Session:
             look_ahead_seconds: None for a model that cannot.
         """
         yield from pipeline.run(self.steps(look_ahead_seconds, fps), conditions)
+        check_frames(self.strokes, self._num_frames)
 
     def steps(self, look_ahead_seconds: float | None, fps: float) -> pipeline.Steps:
         """Return the steps of `draw_all`, from conditions to drawn frames."""
@@ -274,6 +283,9 @@ class Session:
     def _condition(self, arrays: Arrays) -> Arrays:
         """What the network reads of the next frame."""
         condition = {name: array for name, array in arrays.items() if name != UNEDITED}
+        if (brush := brush_for(self.strokes, self._num_frames, self.work_size, self._model.facts.size_multiple)) is not None:
+            condition["brush"] = brush[None, None]
+        self._num_frames += 1
         if self._camera is not None:
             geometry = self._camera.step(arrays["labels"][0, 0, : self.work_size[0], : self.work_size[1]])
             condition["camera_flow"] = flow_array(geometry.flow, self._model.facts.size_multiple)[None, None]

@@ -14,7 +14,7 @@ import torch
 
 from vidgen.inference import pipeline
 from vidgen.inference.backends.pytorch import TorchBackend
-from vidgen.inference.paints import Stroke, brush_for, check_frames, check_hits
+from vidgen.inference.paints import check_hits
 from vidgen.inference.session import Arrays, Session, fit
 from vidgen.media.frames import Frame
 from vidgen.media.imaging.conditions import resize_image
@@ -37,17 +37,13 @@ class NetworkSession(Session):
         new_canvas: None if the frames get no light, no weather and no ground truth.
 
     Attributes:
-        strokes: the paints.
         canvases: receives that of each frame of `steps`, unless it is None.
     """
 
     _backend: TorchBackend
 
-    def __init__(
-        self, *arguments: Any, strokes: Sequence[Stroke], fps: float, new_canvas: Callable[[], NetworkCanvas] | None, **options: Any
-    ) -> None:
+    def __init__(self, *arguments: Any, fps: float, new_canvas: Callable[[], NetworkCanvas] | None, **options: Any) -> None:
         super().__init__(*arguments, **options)
-        self.strokes = strokes
         self.canvases: deque[PaintedCanvas] | None = None
         self._fps, self._new_canvas = fps, new_canvas
         self.reset()
@@ -55,7 +51,7 @@ class NetworkSession(Session):
     def reset(self) -> None:
         super().reset()
         self._canvas = self._new_canvas and self._new_canvas()
-        self._num_read, self._numbers = 0, itertools.count()
+        self._numbers = itertools.count()
         self._steps: StreetSteps | None = None
 
     def set_frame_rate(self, fps: float) -> None:
@@ -66,12 +62,6 @@ class NetworkSession(Session):
     def draw(self, arrays: Arrays) -> np.ndarray:
         steps = self._started(look_ahead=0)
         return self._lit(self._described(*self._backend.step_of(steps, self._condition(arrays), self._seed)))
-
-    def draw_all(
-        self, conditions: Iterator[Arrays], look_ahead_seconds: float | None, fps: float
-    ) -> Generator[np.ndarray, None, None]:
-        yield from super().draw_all(conditions, look_ahead_seconds, fps)
-        check_frames(self.strokes, self._num_read)
 
     def steps(self, look_ahead_seconds: float | None, fps: float) -> pipeline.Steps:
         self.set_frame_rate(fps)
@@ -101,11 +91,6 @@ class NetworkSession(Session):
             self._steps = steps
         self._steps.look_ahead = look_ahead
         return self._steps
-
-    def _condition(self, arrays: Arrays) -> Arrays:
-        brush = brush_for(self.strokes, self._num_read, self.work_size, self._model.facts.size_multiple)
-        self._num_read += 1
-        return {**super()._condition(arrays), **({} if brush is None else {"brush": brush[None, None]})}
 
     def _described(self, frame: np.ndarray, report: Mapping[str, Any]) -> np.ndarray | Drawing:
         check_hits(self.strokes, next(self._numbers), report)

@@ -20,6 +20,11 @@ LABELS = {"labels": {"num_classes": NUM_LABELS}}
 MAPS = {**LABELS, "instances": "instances"}
 NARROW = {"base_channels": 4, "num_downsamplings": 2, "num_blocks": 2}
 
+
+def _generator_of(recipe: str) -> dict[str, Any]:
+    return {**load_run_config(Path(recipe), []).model.generator.model_dump(exclude_defaults=True), "width": 0.25}
+
+
 # name: model, condition, size (height, width) of training
 CASES: dict[str, tuple[dict[str, Any], dict[str, Any], tuple[int, int]]] = {
     "vid2vid": ({"kind": "vid2vid", "generator": {**NARROW, "foreground_labels": [1]}}, MAPS, (32, 48)),
@@ -56,7 +61,18 @@ CASES: dict[str, tuple[dict[str, Any], dict[str, Any], tuple[int, int]]] = {
     "vid2vid, lean": (
         {
             "kind": "vid2vid",
-            "generator": {**load_run_config(Path(OF_LABELS), []).model.generator.model_dump(exclude_defaults=True), "width": 0.25},
+            "generator": {**_generator_of("vid2vid/one_clip_labels"), "lean": True, "max_generated": 0.2, "past_enlargement": 1.2},
+        },
+        MAPS,
+        (32, 48),
+    ),
+    "vid2vid, layered": (
+        {
+            "kind": "vid2vid",
+            "generator": _generator_of(OF_LABELS),
+            "num_input_frames": 2,
+            "first_frame": "zeros",
+            "discriminators": {"num_temporal_scales": 0},
         },
         MAPS,
         (32, 48),

@@ -1,6 +1,6 @@
 # vidgen train configs/vid2vid/one_clip_labels.yaml --set data.root=data/clip
 # Your own clip from its label maps, with the full compact generator and Adam. `vidgen train CLIP` prefers one_clip_lean.yaml, and
-# chooses this one for runs and `--init` weights that have this generator.
+# chooses this one for runs, settings and `--init` weights that belong to this generator.
 extends: vid2vid/one_clip
 model:
   generator:

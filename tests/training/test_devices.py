@@ -53,6 +53,7 @@ UNRENDERED += ["data.flow=null", "data.occlusion=null", "data.validation=null"]
 NARROW = ["model.generator.base_channels=4", "model.generator.mid_channels=64", "data.width=256", "data.height=256"]
 RECIPES = {
     "vid2vid/camvid_lean": ([*STREET, *CROPS, "data.frames=0:12", "data.held_out=12:14"], LABELS),
+    "vid2vid/one_clip_lean": ([TABLE, "data.condition.labels.folder=labels", "data.target=images", *CROPS], LABELS),
     "vid2vid/camvid_full": ([*STREET, *CROPS], LABELS),
     "vid2vid/street_2k": ([*PUBLISHED, *STREET, *SCALES, "model.discriminators.num_scales=2"], CONTINUED),
     "vid2vid/street_gan": ([*STREET, *SCALES, *UNRENDERED, "model.generator.size=small"], LABELS),

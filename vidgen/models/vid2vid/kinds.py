@@ -9,6 +9,7 @@ from vidgen.models.vid2vid.generators.compact import CompactModel
 from vidgen.models.vid2vid.generators.custom import CustomModel
 from vidgen.models.vid2vid.generators.driving import DrivingModel
 from vidgen.models.vid2vid.generators.enhancer import EnhancerModel
+from vidgen.models.vid2vid.generators.layered import LayeredModel
 from vidgen.models.vid2vid.generators.paired import PairedModel
 from vidgen.models.vid2vid.generators.published import PublishedModel
 from vidgen.models.vid2vid.generators.street_hd.model import StreetHdModel
@@ -33,6 +34,8 @@ def model_class(config: Config) -> type[Vid2Vid]:
     """Return the model that a configuration describes."""
     if isinstance(config.generator, Generator) and config.generator.ego_motion:
         return DrivingModel
+    if isinstance(config.generator, Generator) and config.generator.layered:
+        return LayeredModel
     return _MODELS[config.generator.kind]
 
 

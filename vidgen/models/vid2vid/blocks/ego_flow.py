@@ -75,7 +75,7 @@ class _Scene(NamedTuple):
         return torch.stack([forward, torch.cat([one, zero], dim=1), torch.cat([zero, one], dim=1)], dim=1)
 
 
-class _UNet(nn.Module):
+class SmallUNet(nn.Module):
     """A small U-Net whose coarsest level sees far, and also sees the mean of the whole frame."""
 
     def __init__(self, in_channels: int, widths: Sequence[int], out_channels: int) -> None:
@@ -113,8 +113,8 @@ class EgoFlowBranch(nn.Module):
         super().__init__()
         self.embedding = Embedding(num_labels, num_extras, _EMBEDDING_CHANNELS, num_frames)
         nn.init.normal_(self.embedding.weight[:, :num_labels])
-        self.scene = _UNet(2 * _EMBEDDING_CHANNELS + 2, _SCENE_WIDTHS, 5)
-        self.objects = _UNet(_SCENE_WIDTHS[0] + _EMBEDDING_CHANNELS + 5 + 2, _OBJECT_WIDTHS, 5)
+        self.scene = SmallUNet(2 * _EMBEDDING_CHANNELS + 2, _SCENE_WIDTHS, 5)
+        self.objects = SmallUNet(_SCENE_WIDTHS[0] + _EMBEDDING_CHANNELS + 5 + 2, _OBJECT_WIDTHS, 5)
 
     def forward(self, condition: Tensor | LabelWindow, place: Tensor | None = None) -> tuple[Tensor, Tensor]:
         """Predict the motion since the previous frame. `place` is that of a `Condition`.
@@ -179,10 +179,10 @@ def _gauss_newton_step(basis: Tensor, trust: Tensor, flow: Tensor, pair: Tensor)
     weights = trust / (1 + trust.sum((2, 3), keepdim=True))
     weighted = (weights[:, None] * basis).flatten(2)
     matrix = weighted @ responses.flatten(2).transpose(1, 2) + _DAMPING * torch.eye(3, device=flow.device)
-    return _solve(matrix, weighted @ wanted.flatten(1)[..., None])
+    return solve(matrix, weighted @ wanted.flatten(1)[..., None])
 
 
-def _solve(matrix: Tensor, right_side: Tensor) -> Tensor:
+def solve(matrix: Tensor, right_side: Tensor) -> Tensor:
     """Solve damped normal equations, [N,K,K] and [N,K,1], by Gauss-Jordan elimination, since ONNX has no solver; [N,K]."""
     rows = list(torch.cat([matrix, right_side], dim=2).unbind(1))
     for index in range(len(rows)):

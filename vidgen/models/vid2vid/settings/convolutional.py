@@ -18,6 +18,15 @@ SIZES = {
     "medium": {"kind": "compact", "width": 0.8, "lean": True},
     "large": {"kind": "compact", "width": 0.8, "lean": False},
 }
+_RULES = (
+    "foreground_labels",
+    "max_generated",
+    "anchor_frames",
+    "anchor_forgets",
+    "past_tolerance",
+    "past_enlargement",
+    "moving_noise",
+)
 
 
 class Generator(GeneratorSettings):
@@ -48,6 +57,13 @@ class Generator(GeneratorSettings):
     ego_motion: bool = False
     """Lean compact generator, for the label maps of drives: the flow branch predicts depth and fits the camera's motion to the
     outlines, so that the road moves too, and the occlusion mask is learned. It allows `num_scales: 2`."""
+    layered: bool = False
+    """Compact generator, for label maps: fit the flow of background and foreground to their outlines, and learn the occlusion mask.
+    These replace foreground_labels, and the rules from max_generated to moving_noise."""
+    min_generated: Annotated[float, Field(ge=0, le=1)] = 0.08
+    """With layered: the share of every pixel that is drawn anew in each frame."""
+    motion_epochs: Annotated[int, Field(ge=0)] = 0
+    """With layered: epochs on clips, which train flow and mask after the schedule's `frame_only_epochs`."""
     max_generated: Annotated[float, Field(ge=0, le=1)] = 0.25
     """Compact generator, and the published one with the camera's flow: largest newly generated share of a pixel if the labels,
     moved along the flow, agree."""
@@ -93,6 +109,11 @@ class Generator(GeneratorSettings):
         """Whether it refines a canvas instead of drawing from scratch."""
         return self.kind in ("enhancer", "canvas")
 
+    @property
+    def _replaced_keys(self) -> list[str]:
+        """The keys that are set, although `layered` replaces them."""
+        return [key for key in _RULES if self.layered and getattr(self, key) != type(self).model_fields[key].default]
+
     @model_validator(mode="after")
     def _expand_size(self) -> Generator:
         if self.size is not None:
@@ -112,13 +133,16 @@ class Generator(GeneratorSettings):
     def recipes(self) -> Mapping[Material, str]:
         if self.kind == "enhancer":
             return {"streets": "vid2vid/street_enhancer"}
-        recipes: dict[Material, str] = {"labeled_clips": "vid2vid/one_clip_lean"} if self.kind == "compact" and self.lean else {}
+        is_lean = self.kind == "compact" and self.lean and not self._replaced_keys
+        recipes: dict[Material, str] = {"labeled_clips": "vid2vid/one_clip_lean"} if is_lean else {}
         if self.ego_motion:
             recipes |= {"rendered_drives": "vid2vid/street_gan", "filmed_drives": "vid2vid/street_gan_tuning"}
         return recipes
 
     def tuning_values(self, traffic_labels: Sequence[int]) -> Mapping[str, Any]:
-        return self.model_dump(mode="json") | {"foreground_labels": list(traffic_labels)}
+        return self.model_dump(mode="json", exclude={"layered", "min_generated", "motion_epochs"}) | {
+            "foreground_labels": list(traffic_labels)
+        }
 
     def check(self, config: BaseConfig) -> None:
         if config.num_input_frames == 1 and self.flow != "none":
@@ -129,6 +153,8 @@ class Generator(GeneratorSettings):
             )
         if len(config.schedules) > self.num_scales:
             raise ValueError(f"schedules has {len(config.schedules)} entries for {self.num_scales} scales")
+        if self.layered:
+            self._check_layered(config)
         if self.ego_motion:
             self._check_ego_motion()
         elif config.past.teacher_forcing:
@@ -143,6 +169,12 @@ class Generator(GeneratorSettings):
             raise ValueError("generator.plain: needs generator.kind: enhancer")
         if self.reads_canvas:
             self._check_canvas_generator(config)
+
+    def _check_layered(self, config: BaseConfig) -> None:
+        if self.kind != "compact" or self.ego_motion or self.flow != "learned":
+            raise ValueError("generator.layered: needs kind: compact and flow: learned, and no ego_motion")
+        if config.discriminators.num_temporal_scales or config.discriminators.region:
+            raise ValueError("generator.layered: has no region, and its temporal discriminator is losses.warp_error_gan_weight")
 
     def _check_ego_motion(self) -> None:
         if self.kind != "compact" or not self.lean or self.flow != "learned" or self.num_scales > 2:
@@ -172,5 +204,12 @@ class Generator(GeneratorSettings):
             raise ConfigError("data.condition: the canvas generator reads labels, canvas and camera_flow, and nothing else")
         if self.ego_motion and (facts.condition_channels or facts.has_camera_flow):
             raise ConfigError("data.condition: with model.generator.ego_motion, the model reads only label and instance maps")
+        if keys := self._replaced_keys:
+            raise ConfigError(
+                f"model.generator.{keys[0]}: has no effect, since a layered generator learns its mask and its foreground",
+                hint="leave it out, or start from the configuration vid2vid/one_clip_labels",
+            )
+        if self.layered and (not facts.num_labels or facts.has_camera_flow):
+            raise ConfigError("data.condition: model.generator.layered needs label maps, and finds the camera's flow itself")
         if facts.has_camera_flow and self.flow == "none":
             raise ConfigError("data.condition.camera_flow: guides the generator's flow, but model.generator.flow is none")

@@ -45,7 +45,7 @@ def test_the_distance_is_that_of_evaluate_and_the_best_weights_are_those_of_its_
 
 @pytest.mark.long
 def test_a_stopped_run_goes_on_to_the_same_log_and_the_same_best_weights(config: Path, tmp_path: Path) -> None:
-    train(config, tmp_path / "whole", sets=SETS, steps=8)
+    train(config, tmp_path / "whole", sets=[*SETS, "train.max_steps=8"])
     train(config, tmp_path / "parts", sets=[*SETS, "train.max_steps=8"], stop_after_seconds=0)
     while len((tmp_path / "parts" / "metrics.jsonl").read_text().splitlines()) < 8:
         train(config, tmp_path / "parts", sets=[*SETS, "train.max_steps=8"], stop_after_seconds=0.01)

@@ -369,7 +369,7 @@ def test_a_moved_run_resumes_with_the_shots_that_it_holds(quick_config, tmp_path
 def test_the_same_call_resumes_a_run_that_started_from_other_weights(quick_config: Path, tmp_path: Path) -> None:
     first, folder = tmp_path / "first", tmp_path / "run"
     train(quick_config, first, steps=1)
-    train(quick_config, tmp_path / "whole", steps=2, init=first)
+    train(quick_config, tmp_path / "whole", sets=["train.max_steps=2"], init=first)
     for steps in (1, 2):
         train(quick_config, folder, steps=steps, init=first)
     assert _weights(folder) == _weights(tmp_path / "whole")

@@ -213,7 +213,7 @@ def test_a_training_that_is_gone_on_with_gives_the_same_bits_and_can_be_planned(
     planned = train(config, tmp_path / "plan", sets=[*sets, "model.hint.encoder=efficientnet_lite0"], dry_run=True)
     assert planned["stages"][0]["activations_mb"] >= 0
     train(config, tmp_path / "whole", sets=sets)
-    train(config, tmp_path / "parts", sets=sets, steps=5)
+    train(config, tmp_path / "parts", sets=[*sets, "train.max_steps=5"])
     train(config, tmp_path / "parts", sets=sets, resume=True)
     whole, parts = (read_card(tmp_path / name)[1].tensors for name in ("whole", "parts"))
     assert whole.keys() == parts.keys()

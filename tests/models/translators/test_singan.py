@@ -272,8 +272,8 @@ def _write_config(folder: Path, *, repeats: int, steps: int) -> Path:
 def test_a_run_stopped_inside_any_scale_goes_on_to_the_same_bits(tmp_path: Path, repeats: int) -> None:
     config = _write_config(tmp_path, repeats=repeats, steps=4)
     train(config, tmp_path / "whole", device="cpu")
-    for steps in (2, 5, 7, None):
-        train(config, tmp_path / "parts", steps=steps, device="cpu")
+    for steps in (2, 5, 7, "null"):
+        train(config, tmp_path / "parts", sets=[f"train.max_steps={steps}"], device="cpu")
     results = [find_weights(tmp_path / name)[0].tensors for name in ("whole", "parts")]
     assert results[0].keys() == results[1].keys()
     assert [name for name in results[0] if not torch.equal(results[0][name], results[1][name])] == []

@@ -199,7 +199,7 @@ def model(things: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
 @pytest.mark.long
 def test_a_run_that_stopped_in_the_middle_of_the_curriculum_gives_the_same_weights(model: Path, tmp_path: Path) -> None:
     config = model.parent / "things.yaml"
-    train(config, tmp_path / "run", steps=4)
+    train(config, tmp_path / "run", sets=["train.max_steps=4"])
     train(config, tmp_path / "run", steps=8)
     one, other = (checkpoints.find_weights(run, "last")[0].tensors for run in (model, tmp_path / "run"))
     assert one.keys() == other.keys()

@@ -30,8 +30,9 @@ def tune_process() -> None:
     """Keep freed memory for the next frame, and let waiting threads sleep early. Call it before torch and NumPy are imported."""
     global _is_tuned
     if not _is_tuned:
-        sys.meta_path.insert(0, _FreezingFinder())
-        atexit.register(gc.unfreeze)  # or some libraries report leaks
+        finder = _FreezingFinder()
+        sys.meta_path.insert(0, finder)
+        atexit.register(finder.release)
     _is_tuned = True
     heap.keep_freed_memory()
     if _chooses_waiting():
@@ -58,6 +59,11 @@ class _FreezingFinder:
         if name not in self._searched:
             self._searched.add(name)
             gc.freeze()
+
+    def release(self) -> None:
+        """Let all be collected, also if a later exit handler imports something. Otherwise, some libraries report leaks."""
+        sys.meta_path.remove(self)
+        gc.unfreeze()
 
 
 def run_and_exit(program: Callable[[], int]) -> NoReturn:

@@ -386,7 +386,7 @@ def test_moored_boats_that_the_photo_cuts_off_rock_each_by_itself_but_benches_do
 
 def test_a_loop_is_not_saved_without_the_transparency_of_its_photo_unless_that_is_chosen(monkeypatch, tmp_path):
     cutout = np.dstack([boat_on(monkeypatch, "lake"), np.where(ROWS < 10, 0, 255).astype(np.uint8)])
-    with pytest.raises(InputError, match="would lose the source's transparency"):
+    with pytest.raises(InputError, match="would lose its transparency"):
         vidgen.animate(cutout, num_frames=2).save(tmp_path / "loop.apng")
     assert not list(tmp_path.iterdir())
     assert vidgen.animate(cutout, num_frames=2).save(tmp_path / "loop.apng", allow_loss=True).is_file()

@@ -27,8 +27,8 @@ def held_by(source: Path | str | np.ndarray | InputImage | FrameSource, *, allow
     return [name for name, is_held in ((TRANSPARENCY, source.is_transparent()), (HIGHLIGHTS, source.color.is_float)) if is_held]
 
 
-def refuse(unkept: Sequence[str], name: Path | str) -> None:
+def refuse(unkept: Sequence[str], name: str) -> None:
     """Raise an `InputError` if an animation lacks anything of its source."""
     if unkept:
         hint = "accept the loss with `allow_loss`, or name an .mp4 or a .gif as the output"
-        raise InputError(f"{name}: this kind of animation would lose the source's {' and '.join(unkept)}", hint=hint)
+        raise InputError(f"{name}: this kind of animation would lose its {' and '.join(unkept)}", hint=hint)

@@ -125,7 +125,7 @@ class Animation:
             OutputError: the output exists or cannot be written.
         """
         if not allow_loss and suffix_of(path) not in WITHOUT_ALPHA:
-            losses.refuse(self.unkept, path)
+            losses.refuse(self.unkept, "the source")
         with open_writer(self, path, quality=quality, overwrite=overwrite) as write:
             for frame in self.frames:
                 write(frame)

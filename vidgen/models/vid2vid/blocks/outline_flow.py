@@ -15,7 +15,7 @@ Source: Lucas and Kanade, IJCAI 1981; learned weights and damping: Tang and Tan,
 from __future__ import annotations
 
 import math
-from typing import NamedTuple
+from typing import NamedTuple, cast
 
 import torch
 from torch import Tensor, nn
@@ -95,7 +95,7 @@ class OutlineFlow(nn.Module):
             disparity = torch.lerp(_UPRIGHT_DISPARITY * F.softplus(nearness), F.relu(offsets[:, 1:]), torch.sigmoid(is_ground))
             cell = (positions[..., 1:2, 1:2] - positions[..., :1, :1]) / 2
             camera = _fit_camera(offsets / cell, disparity, torch.sigmoid(trust) * (1 - is_moving), before, now)
-            own = _fit_objects(camera.detach(), is_moving, _OBJECT_DAMPING * self.scene.damping.exp(), before, now)
+            own = _fit_objects(camera.detach(), is_moving, _OBJECT_DAMPING * cast("Tensor", self.scene.damping).exp(), before, now)
 
             # The classes give the layers sharp outlines.
             size = labels.shape[-2:]

@@ -161,7 +161,7 @@ def test_the_wheel_holds_both_packages_with_their_data_and_nothing_else(tmp_path
         wheel.extractall(tmp_path / "installed")
     assert names == {*packaged, *(f"vidgen/{name}" for name in configs)}
     assert {"vidgen/py.typed", "flow/py.typed"} <= names
-    assert "vidgen = vidgen.app.cli:main" in about["entry_points.txt"]
+    assert "vidgen = vidgen.__main__:run" in about["entry_points.txt"]
     assert f"Name: {errors.DISTRIBUTION}\n" in about["METADATA"]
     assert f"Version: {vidgen.__version__}\n" in about["METADATA"]
     line = [sys.executable, "-m", "vidgen", "config", "list", "--json"]

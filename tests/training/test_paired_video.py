@@ -112,7 +112,7 @@ def test_footage_of_16_bits_keeps_its_depth(result, tmp_path):
 def test_a_run_resumes_bit_for_bit_within_its_clips(pairs, tmp_path):
     sets = [*SMALL, "train.steps_per_epoch=1", "train.stretch=0.01", "model.generator.steadying_share=1"]
     whole = vidgen.train(pairs, tmp_path / "whole", sets=sets)
-    vidgen.train(pairs, tmp_path / "resumed", sets=sets, steps=whole["steps"] - 1)
+    vidgen.train(pairs, tmp_path / "resumed", sets=[*sets, f"train.max_steps={whole['steps'] - 1}"])
     vidgen.train(pairs, tmp_path / "resumed", sets=sets)
     logs = [(tmp_path / name / "metrics.jsonl").read_text() for name in ("whole", "resumed")]
     assert logs[0] == logs[1]

@@ -91,7 +91,7 @@ def main() -> None:
     parser.add_argument("--demo", type=Path, default=REPOSITORY / "demo", help="the folder that `vidgen demo` wrote")
     options = parser.parse_args()
     readme = (REPOSITORY / "README.md").read_text(encoding="utf-8")
-    of_the_readme = re.findall(r"(?m)^vidgen (?:translate street-hd|animate|report) .*", readme)
+    of_the_readme = [re.findall(rf"(?m)^vidgen {verb} demo/.*", readme)[0] for verb in ("translate street-hd", "animate", "report")]
     commands = dict(zip(makers, [*of_the_readme, *OF_THE_MANUAL], strict=True))
     for name in options.only:
         with tempfile.TemporaryDirectory() as scratch:

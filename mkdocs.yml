@@ -73,6 +73,8 @@ nav:
       - Resample, enlarge and blend: recipes/single-images.md
   - Measuring:
       - Measure a video: recipes/measuring.md
+      - Rank videos and compare models: recipes/ranking.md
+      - Metrics and quality gates: recipes/metrics.md
       - Label maps, depth and mattes: recipes/maps.md
       - How far to trust an evaluation: sensitivity.md
       - Perceptual studies: recipes/study.md

@@ -1,4 +1,4 @@
-"""Generated pages of the documentation: the command reference from click, the configurations, and the changelog."""
+"""Generated pages of the documentation: the commands, the configurations, the original programs' flags, and the changelog."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ REPOSITORY = Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(REPOSITORY))
 
 from vidgen.app import cli  # noqa: E402
+from vidgen.app.cli import originals  # noqa: E402
 from vidgen.app.cli.options import Command  # noqa: E402
 from vidgen.app.commands import catalog  # noqa: E402
 
@@ -40,12 +41,22 @@ def translators() -> str:
     return "\n".join(["| name | what it is | paper |", "|---|---|---|", *rows])
 
 
+def flags() -> str:
+    """The flags of the original programs, with the answers that the command line gives to them."""
+    parts = []
+    for title, table in (("train.py", originals.TRAINING), ("test.py", originals.TESTING), ("SinGAN's scripts", originals.SINGAN)):
+        answers = {flag: answer.replace("{}", "X").replace("[", "\\[") for flag, answer in table.items()}
+        rows = [f"| `{flag}` | {_cell(answer)} |" for flag, answer in answers.items()]
+        parts += [f"### Flags of {title}", "\n".join(["| flag | in vidgen |", "|---|---|", *rows])]
+    return "\n\n".join(parts)
+
+
 def changelog() -> str:
     """CHANGELOG.md, without its title and with links relative to the site."""
     return (REPOSITORY / "CHANGELOG.md").read_text(encoding="utf-8").partition("\n")[2].replace("](docs/", "](")
 
 
-_GENERATORS = {"commands": commands, "configurations": configurations, "translators": translators, "changelog": changelog}
+_GENERATORS = {generator.__name__: generator for generator in (commands, configurations, translators, flags, changelog)}
 
 
 def _walk(group: click.Group, path: tuple[str, ...] = ()) -> Iterator[tuple[tuple[str, ...], click.Command]]:

@@ -16,6 +16,7 @@ import vidgen
 from tests import chromium
 from tests.conftest import REPOSITORY
 from vidgen.app import cli
+from vidgen.app.cli import originals
 from vidgen.app.commands import catalog
 from vidgen.system import config
 
@@ -52,7 +53,9 @@ def test_every_command_option_configuration_and_public_name_is_in_the_site(site:
     python = (site / "python.html").read_text(encoding="utf-8")
     public = set(vidgen.__all__) - {"__version__"}
     assert {name for name in public if not re.search(rf'id="[\w.]+\.{name}"', python)} == set()
-    assert "<!-- generated" not in page + names
+    flags = (site / "migrating.html").read_text(encoding="utf-8")
+    assert [flag for flag in originals.TRAINING | originals.TESTING | originals.SINGAN if f"<code>{flag}</code>" not in flags] == []
+    assert "<!-- generated" not in page + names + flags
 
 
 @pytest.mark.slow

@@ -25,7 +25,7 @@ def main() -> None:
     estimator, previous = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM), None
     with av.open(options.video) as source, av.open(io.BytesIO(), "w", "mp4") as target:
         video = source.streams.video[0]
-        settings = {"crf": "17", "preset": "faster"}
+        settings = {"crf": "15", "preset": "veryfast"}
         stream = target.add_stream("libx264", rate=24, width=video.width, height=video.height, options=settings)
         for frame in source.decode(video):
             pixels = frame.to_ndarray(format="rgb24")

@@ -74,7 +74,7 @@ _X264_PARAMETERS = "chromaloc=1:cpu-independent=1"
 """Without the second, x264 writes other bytes from run to run on a CPU with AVX-512."""
 _X264 = {
     "draft": {"crf": "28", "preset": "veryfast", "x264-params": _X264_PARAMETERS},
-    "good": {"crf": "17", "preset": "faster", "x264-params": _X264_PARAMETERS},
+    "good": {"crf": "15", "preset": "veryfast", "x264-params": _X264_PARAMETERS},
 }
 _X265 = {"draft": {"crf": "28", "preset": "ultrafast"}, "good": {"crf": "16", "preset": "fast"}}
 _VP9 = {"draft": {"crf": "40", "cpu-used": "6"}, "good": {"crf": "24", "cpu-used": "3"}}

@@ -253,7 +253,7 @@ class LabelReader:
             classes = self._read_or_explain(self._decide([frame], frame.name), frame)
             if earlier is None and _is_blank(frame):
                 self._choice = None  # it tells nothing about the frames that follow
-        return classes if self._classes is None else self._classes[classes]
+        return classes if self._classes is None else self._classes.take(classes)
 
     def read_as(self, frame: Frame, names: Sequence[str]) -> np.ndarray:
         """The nearest of other classes for each pixel, or else the first; uint8 [H,W]. Those that the model merges stay apart."""

@@ -259,7 +259,7 @@ class LabelTable:
             hint = f"its colors are those of the label table {fitting[0]}" if fitting else f"give a label table of {found}"
             raise InputError(f"{where}: holds {found}, but the label table expects {wanted}", hint=hint)
         if self.values is not None:
-            classes = self._class_of_id[pixels]
+            classes = self._class_of_id.take(pixels)
         else:
             classes = np.empty(pixels.shape[:2], dtype=np.int64)
             for rows in strips(pixels):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import math
 from typing import NamedTuple
 
@@ -268,17 +269,17 @@ def coordinates_on_ground(
 
 def disparity_of(surfaces: Tensor, scenery: Scenery, of_poles: Tensor, frame_height: float) -> Tensor:
     """Return the disparity with which surfaces [N,h,w] are drawn, given that of the poles [N,h,w]."""
-    surfaces = surfaces.long()
     _, y = grids.positions(surfaces, frame_height)
-    columns = scenery.lots.disparity
-    of_walls = grids.nearest(columns, (columns.shape[1], surfaces.shape[2])).gather(1, surfaces.new_tensor(_LAYERS)[surfaces])
+    columns = grids.nearest(scenery.lots.disparity[:, list(_LAYERS)], (len(Surface), surfaces.shape[2]))
+    numbers = torch.arange(len(Surface), device=surfaces.device)[:, None]
+    of_walls = (columns * (numbers != Surface.SKY)).gather(1, surfaces.long())
     disparity = torch.where(is_one_of(surfaces, GROUND), F.relu(y - scenery.camera.horizon), of_walls)
-    return torch.where(surfaces == Surface.POLE, of_poles, disparity) * (surfaces != Surface.SKY)
+    return torch.where(surfaces == Surface.POLE, of_poles, disparity)
 
 
 def is_one_of(surfaces: Tensor, wanted: tuple[Surface, ...]) -> Tensor:
     """Return the mask of some surfaces in a map."""
-    return torch.tensor([surface in wanted for surface in Surface], device=surfaces.device)[surfaces.long()]
+    return functools.reduce(torch.logical_or, [surfaces == surface for surface in wanted])
 
 
 def _eaves(scenery: Scenery) -> Tensor:

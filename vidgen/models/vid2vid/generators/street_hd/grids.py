@@ -68,14 +68,17 @@ def off_cylinder(angle: Tensor, below_horizon: Tensor) -> tuple[Tensor, Tensor]:
 
 def nearest(ids: Tensor, size: Sequence[int]) -> Tensor:
     """Resize maps [...,H,W] of any type by taking the nearest pixel."""
-    for axis, wanted in zip((-2, -1), size, strict=True):
-        if ids.shape[axis] != wanted:
-            ids = (
-                _every_nth(ids, axis, wanted)
-                if ids.shape[axis] % wanted == 0
-                else ids.index_select(axis, sources(ids.shape[axis], wanted, ids.device))
-            )
+    for axis, wanted in ((-1, size[1]), (-2, size[0])):  # whole rows are quicker to repeat than single pixels
+        if ids.shape[axis] % wanted:
+            ids = ids.index_select(axis, sources(ids.shape[axis], wanted, ids.device))
+        elif ids.shape[axis] != wanted:
+            ids = _every_nth(ids, axis, wanted)
     return ids
+
+
+def looked_up(table: Tensor, ids: Tensor) -> Tensor:
+    """Return `table[ids]` for a table of one dimension, in half the time."""
+    return table.take(ids.long()) if is_plain_inference() and table.is_cpu else table[ids.long()]
 
 
 @constant

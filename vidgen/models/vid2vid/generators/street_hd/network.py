@@ -108,7 +108,7 @@ class StreetNetwork(nn.Module):
             chances: [NUM_CHANCES] in 0..1, the same in all frames of a video.
         """
         size = labels.shape[1], labels.shape[2]
-        read = Labels.of(self.classes[grids.nearest(labels, grids.working_size(size)).long()], instances)
+        read = Labels.of(grids.looked_up(self.classes, grids.nearest(labels, grids.working_size(size))), instances)
         return perception.perceive(
             self.geometry, read, memory, is_first, chances, size[0] / size[1], carries_places=self.carries_places
         )

@@ -41,7 +41,7 @@ def road_edge(shares: Tensor, horizon: Tensor, frame_height: float) -> Tensor:
 def openness(shares: Tensor) -> Tensor:
     """Return the share [N,1,h,w] of sky and houses nearby. It is negative where houses prevail, and 0 on a trunk."""
     side = 2 * _RIM_CELLS + 1
-    chosen = shares[:, [Surface.SKY, Surface.HOUSE, Surface.FOLIAGE]]
+    chosen = torch.stack([shares[:, surface] for surface in (Surface.SKY, Surface.HOUSE, Surface.FOLIAGE)], dim=1)
     in_columns = _summed(chosen.transpose(2, 3), _RIM_CELLS).transpose(2, 3) / side
     sky, house, foliage = (_summed(in_columns, _RIM_CELLS) / side).split(1, dim=1)
 
@@ -54,7 +54,7 @@ def openness(shares: Tensor) -> Tensor:
 
 def pole_light(shares: Tensor) -> Tensor:
     """Return the factor [N,1,h,w] on the light of poles. It is only of use within them, and after it has been enlarged."""
-    poles = shares[:, Surface.POLE, None]
+    poles = shares[:, Surface.POLE, None].contiguous()
     on_the_left, left_moment = _run_to_the_right(poles.flip(3)).flip(4)
     on_the_right, right_moment = _run_to_the_right(poles)
     width = on_the_left + poles + on_the_right
@@ -67,10 +67,11 @@ def _run_to_the_right(poles: Tensor) -> Tensor:
 
     A gap ends the run, so that each bollard of a row has its own light.
     """
-    length = moment = torch.zeros_like(poles)
-    for _ in range(_POLE_CELLS):
-        from_here = poles * torch.stack([1 + length, 1 + length + moment])
-        length, moment = F.pad(from_here[..., 1:], (0, 1))
+    padded, width = F.pad(poles, (0, _POLE_CELLS)), poles.shape[3]
+    length = moment = unbroken = padded[..., 1 : 1 + width]
+    for distance in range(2, _POLE_CELLS + 1):
+        unbroken = unbroken * padded[..., distance : distance + width]
+        length, moment = length + unbroken, moment.add(unbroken, alpha=distance)
     return torch.stack([length, moment])
 
 

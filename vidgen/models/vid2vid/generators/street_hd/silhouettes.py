@@ -99,7 +99,7 @@ def evidence_of(maps: Maps, confirmed: ConfirmedTracks, grid: Tensor) -> Tensor:
     """
     count, num_rows, _ = confirmed.box.shape
     shape = count, num_rows, *CROP_SIZE
-    shown = _meanings(grid.device)[maps.classes[_at(maps.labels, grid).long()]].view(shape)
+    shown = grids.looked_up(_meanings(grid.device)[maps.classes], _at(maps.labels, grid)).view(shape)
     families = families_of(confirmed.kind)
     is_alike = shown == families.argmax(2)[..., None, None]
 

@@ -37,9 +37,12 @@ def wet(radiance: np.ndarray, scene: Scene, strength: float) -> None:
 
     mirrored = _mirror_image(scene.to_cells(radiance), scene)
     reflection = _fresnel(scene) * (puddles * _blur(mirrored, _PUDDLE_BLUR) + film * _blur(mirrored, _FILM_BLUR))
-    wetness = scene.ground_alpha * strength**0.25
-    radiance *= 1 - _DARKENING * wetness
-    radiance += wetness * scene.to_pixels(reflection)
+    top = int(scene.ground_alpha.any(axis=1).argmax())
+    wetness = scene.ground_alpha[top:] * strength**0.25
+    kept = 1 - _DARKENING * wetness
+    for plane, mirrored_light in zip(radiance, reflection, strict=True):
+        plane[top:] *= kept
+        plane[top:] += wetness * scene.to_pixels(mirrored_light)[top:]
 
 
 def _mirror_image(radiance: np.ndarray, scene: Scene) -> np.ndarray:

@@ -26,7 +26,7 @@ from vidgen.streets.lighting.daylight import Daylight
 from vidgen.streets.lighting.stage import Lighting
 from vidgen.streets.network.flow import Background, texture_flow
 from vidgen.streets.network.objects import Objects, depth_of, poles_of
-from vidgen.streets.network.surfaces import Sky, material_of, without_sky
+from vidgen.streets.network.surfaces import Sky, mask_of, material_of, without_sky
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.planning.world.survey import World
 from vidgen.streets.planning.world.view import View
@@ -94,21 +94,21 @@ class NetworkCanvas:
 
         # Poles are objects to the renderer, so the scenery goes on behind them.
         is_pole = picture.surfaces == Surface.POLE
-        behind = torch.where(is_pole, grids.nearest(estimate.likeliest, padded_size).to(picture.surfaces.dtype), picture.surfaces)
+        behind = torch.where(is_pole, grids.nearest(estimate.likeliest.to(picture.surfaces.dtype), padded_size), picture.surfaces)
         scenery = perception.scenery_of(estimate.memory, shown.scene.chances, padded_size[1])
         of_poles = grids.resized(estimate.log_nearest.exp(), padded_size)[:, 0]
         disparity = background.disparity_of(behind, scenery, of_poles, padded_size[0] / padded_size[1])
-        of_trees = scenery.lots.disparity[:, walls.LAYERS.index((Surface.FOLIAGE,)), None]
-        disparity = torch.where(behind == Surface.TERRAIN, disparity.maximum(of_trees), disparity)  # a bank ends at its trees
         unpaved = self._network.surfaces(shown.scene.labels, estimate)
         surfaces, chosen = (_as_bytes(maps)[size] for maps in (behind, unpaved))
         depth_m = depth_of(disparity[0].cpu().numpy()[size])
-        depth_m[surfaces == Surface.HOOD] = HOOD_M
-        is_curb = (surfaces == Surface.ROAD) & ((chosen == Surface.PAVEMENT) | (chosen == Surface.TERRAIN))  # of the road's stone
-        labels = cv2.LUT(np.where(is_curb, chosen, surfaces), _LABELS)
+        trees_m = depth_of(scenery.lots.disparity[0, walls.LAYERS.index((Surface.FOLIAGE,)), :width].cpu().numpy())
+        np.minimum(depth_m, trees_m, out=depth_m, where=mask_of(surfaces, Surface.TERRAIN) > 0)  # a bank ends at its trees
+        depth_m[mask_of(surfaces, Surface.HOOD) > 0] = HOOD_M
+        is_curb = mask_of(surfaces, Surface.ROAD) & mask_of(chosen, Surface.PAVEMENT, Surface.TERRAIN)  # of the road's stone
+        labels = cv2.LUT(cv2.copyTo(chosen, is_curb, surfaces.copy()), _LABELS)
         geometry = Geometry(step, labels, cv2.LUT(labels, _ROLES), stixels={}, is_cut=is_cut)
 
-        classes = _as_bytes(self._network.classes[None]).take(shown.scene.labels[0].cpu().numpy()[size])
+        classes = _as_bytes(grids.looked_up(self._network.classes.byte(), shown.scene.labels))[size]
         cast = self._objects.step(shown, frame, classes, pinhole, interval_s)
         cover = picture.cover[0, 0].cpu().numpy()[size]
         layers = poles_of(frame, is_pole[0].cpu().numpy()[size], cover, of_poles[0].cpu().numpy()) + cast.layers

@@ -10,6 +10,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
+from vidgen.media.geometry.instances import sparse_components
 from vidgen.media.geometry.pinhole import Pinhole
 from vidgen.media.imaging.areas import box_of
 from vidgen.models.vid2vid.generators.street_hd.catalog import (
@@ -161,16 +162,11 @@ class Objects:
 
 def poles_of(frame: np.ndarray, is_pole: np.ndarray, cover: np.ndarray, disparity: np.ndarray) -> list[ObjectLayer]:
     """Return a layer for each pole, given the cover of the objects in front of it, and the disparity of each pixel."""
-    count, numbers, boxes, _ = cv2.connectedComponentsWithStats(is_pole.view(np.uint8), ltype=cv2.CV_32S)
     layers = []
-    for number in range(1, count):
-        left, top, width, height, _ = boxes[number].tolist()
-        window = np.s_[top : top + height, left : left + width]
-        mask = numbers[window] == number
-        depth_m = float(depth_of(disparity[window][mask].mean()))
-        layers.append(
-            ObjectLayer(_POLE, window, frame[window], mask * (1 - cover[window]), None, (Tier.POLES, top + height), None, depth_m)
-        )
+    for pole in sparse_components(is_pole):
+        window, order = pole.window, (Tier.POLES, int(pole.box[3]))
+        depth_m = float(depth_of(disparity[window][pole.mask].mean()))
+        layers.append(ObjectLayer(_POLE, window, frame[window], pole.mask * (1 - cover[window]), None, order, None, depth_m))
     return layers
 
 

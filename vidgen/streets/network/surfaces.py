@@ -58,9 +58,13 @@ def without_sky(frame: np.ndarray, share: np.ndarray) -> tuple[np.ndarray, np.nd
 def material_of(frame: np.ndarray, surfaces: np.ndarray, scenery: Scenery, frame_height: float) -> np.ndarray:
     """Return the map of `materials` for a frame uint8 [H,W,3] with some surfaces, given its scenery for half as many columns."""
     height, width = surfaces.shape
-    on_houses = background.on_houses(scenery, grids.middles(height // 2, scenery.town.device)[:, None] * frame_height)
-    levels = _houses(scenery.town.device)(on_houses).cpu().numpy()
-    glow, up = (cv2.resize(cv2.convertScaleAbs(plane.clip(min=0), alpha=255), (width, height)) for plane in levels[:2])
+    is_house = mask_of(surfaces, Surface.HOUSE)
+    _, top, _, num_rows = cv2.boundingRect(is_house)
+    rows = slice(max(top // 2 - 1, 0), (top + num_rows) // 2 + 2)  # at half the size, with those that enlarging reads
+    on_houses = background.on_houses(scenery, grids.middles(height // 2, scenery.town.device)[rows, None] * frame_height)
+    levels = np.zeros((2, height // 2, width // 2), np.float32)
+    levels[:, rows] = _houses(scenery.town.device)(on_houses)[:2].clamp(min=0).cpu().numpy()
+    glow, up = (cv2.resize(cv2.convertScaleAbs(plane, alpha=255), (width, height)) for plane in levels)
 
     # A wall faces the camera as far as a pixel covers no more of it than it would from the front.
     lots = scenery.lots
@@ -68,15 +72,20 @@ def material_of(frame: np.ndarray, surfaces: np.ndarray, scenery: Scenery, frame
     of_houses, _, of_barriers = (cv2.resize(cv2.convertScaleAbs(row[None], alpha=255), (width, height)) for row in facing)
     level = cv2.LUT(up, np.sqrt(255**2 - np.arange(256) ** 2).astype(np.uint8))
     material = np.zeros_like(frame)
-    zeros, is_foliage = np.zeros_like(up), (surfaces == Surface.FOLIAGE).view(np.uint8)
+    zeros, is_foliage = np.zeros_like(up), mask_of(surfaces, Surface.FOLIAGE)
     for mask, own in (
-        ((surfaces == Surface.HOUSE).view(np.uint8), cv2.merge([glow, up, cv2.multiply(of_houses, level, scale=1 / 255)])),
-        (((surfaces == Surface.FENCE) | (surfaces == Surface.WALL)).view(np.uint8), cv2.merge([zeros, zeros, of_barriers])),
+        (is_house, cv2.merge([glow, up, cv2.multiply(of_houses, level, scale=1 / 255)])),
+        (mask_of(surfaces, Surface.FENCE, Surface.WALL), cv2.merge([zeros, zeros, of_barriers])),
         (is_foliage, materials.of_leaves(frame, np.array(cv2.mean(frame, is_foliage)[:3]))),
-        (cv2.LUT(surfaces, np.isin(np.arange(256), GROUND).view(np.uint8)), cv2.merge([zeros, ~zeros, zeros])),
+        (mask_of(surfaces, *GROUND), cv2.merge([zeros, ~zeros, zeros])),
     ):
         cv2.copyTo(own, mask, material)
     return material
+
+
+def mask_of(surfaces: np.ndarray, *wanted: Surface) -> np.ndarray:
+    """Return 1 where a map uint8 [H,W] has some surfaces, and 0 elsewhere. NumPy would widen the map to compare it with an enum."""
+    return functools.reduce(np.logical_or, [surfaces == surface.value for surface in wanted]).view(np.uint8)
 
 
 @functools.cache

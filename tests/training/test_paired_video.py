@@ -141,6 +141,7 @@ def test_a_result_without_gain_gets_a_warning(tmp_path, caplog):
         write_pairs(tmp_path / "pair", CLEAN[:1], (CLEAN[:1] + noise).astype(np.uint8)), tmp_path / "run", sets=SMALL, steps=1
     )
     assert not result["comparison"]["held_out"]
+    assert result["comparison"]["lacks_gain"]
     assert "hardly closer to the targets" in caplog.text
 
 

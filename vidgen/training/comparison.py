@@ -47,7 +47,7 @@ def compare(trainer: Trainer, clips: Sequence[Clip], picture: Path, *, are_held_
     Inputs that are smaller than their targets are enlarged by a Lanczos filter.
 
     Returns:
-        the number of pairs, the PSNR of the inputs and of the results in dB, and the path of the picture.
+        the number of pairs, the PSNR of the inputs and of the results in dB, whether it warned, and the path of the picture.
     """
     most_frames = min(_MOST_FRAMES, max(1, _MOST_PIXELS // math.prod(clips[0].target.size)))
     chosen = spread_over(clips, most_frames)
@@ -60,14 +60,15 @@ def compare(trainer: Trainer, clips: Sequence[Clip], picture: Path, *, are_held_
 
     before = _psnr([(row.input, row.target) for row in rows])
     after = _psnr([(row.result, row.target) for row in rows])
-    if after - before < _LEAST_GAIN_DB and not trainer.translator.invents_detail:
+    lacks_gain = after - before < _LEAST_GAIN_DB and not trainer.translator.invents_detail
+    if lacks_gain:
         log.warning(
             "the results are hardly closer to the targets than the inputs are, or not at all (%+.1f dB); "
             "check that the pairs are aligned, and train longer or on more pairs",
             after - before,
         )
     scores = {"input_psnr": round(before, 2), "result_psnr": round(after, 2), "gain_db": round(after - before, 2)}
-    return {"pairs": len(rows), "held_out": are_held_out, **scores, "picture": str(picture)}
+    return {"pairs": len(rows), "held_out": are_held_out, **scores, "lacks_gain": lacks_gain, "picture": str(picture)}
 
 
 def _translated(trainer: Trainer, clip: Clip, num_frames: int) -> Iterator[_Row]:

@@ -60,9 +60,13 @@ def test_a_drop_beside_its_box_goes_into_it_and_opens_no_project(user, tmp_path)
     user.sees("reasons.textContent.includes('graded.mkv')", "learn")
     assert [path.name for path in user.projects.iterdir()] == ["clip"]
 
-    Change(source="clip", target="file-1", learned=Learned(number=1)).save(Project(user.projects / "clip"))
+    comparison = {"pairs": 2, "held_out": True, "input_psnr": 20, "result_psnr": 20.1, "lacks_gain": True}
+    project = Project(user.projects / "clip")
+    Change(source="clip", target="file-1", learned=Learned(number=1, comparison=comparison)).save(project)
+    images.write_png(project.models / "1.png", flickering(0)[0])
     user.reload()
     user.sees("learned.offsetParent", "learn")
+    assert "from 20.0 to 20.1 dB. That is hardly a gain" in user.text("#gain")
     user.click("#swap")
     user.sees("!learned.offsetParent", "learn")
     assert (user.text("#learn-change"), user.text("#change-stage")[:33]) == (

@@ -8,7 +8,6 @@ import { offer, showCommand, watch, watchVideo, watching } from "./watch.js";
 import { setWipe } from "./wipe.js";
 import { isWorking, reelOf, refresh, remember, route, savedReels, state } from "./workspace.js";
 
-const LEAST_GAIN_DB = 0.2; // below this, the training warns too
 const LATEST = Symbol("the latest result");
 let change = null; // the server's description
 
@@ -37,10 +36,10 @@ function showSides() {
 
 function gainOf({ comparison }) {
   if (!comparison) return "The whole clip now has your correction. Drag the slider to compare.";
-  const { input_psnr: before, result_psnr: after, gain_db: gain, pairs, held_out: isHeldOut } = comparison;
+  const { input_psnr: before, result_psnr: after, lacks_gain: lacksGain, pairs, held_out: isHeldOut } = comparison;
   const frames = `${pairs} frame${pairs > 1 ? "s" : ""} that it ${isHeldOut ? "did not learn" : "learned"} from`;
   const scores = `On ${frames}, the PSNR against the corrected clip went from ${before.toFixed(1)} to ${after.toFixed(1)} dB.`;
-  return gain < LEAST_GAIN_DB ? `${scores} That is hardly a gain: check that the clips are aligned, and train longer.` : scores;
+  return lacksGain ? `${scores} That is hardly a gain: check that the clips are aligned, and train longer.` : scores;
 }
 
 function showLearned() {

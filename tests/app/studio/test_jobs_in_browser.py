@@ -29,7 +29,7 @@ pytestmark = pytest.mark.browser
 WIDE, NARROW = (1440, 900), (400, 800)
 WITH_EXAMPLE, WITH_FILE = 3, 5
 """The most clicks that a job may take; a drop counts as one."""
-NEAR_CAR = (0.93, 0.68)
+NEAR_CAR, LEFT_CAR = (0.93, 0.68), (0.255, 0.56)
 """In the first frame of the example's street, in shares of its width and height."""
 
 
@@ -155,6 +155,26 @@ def test_a_click_paints_a_car(user: User, tmp_path: Path) -> None:
     assert red > blue + 60
     user.click("#canvas", 0.5, 0.05)
     assert "no vehicle here" in user.complaint()
+
+
+def test_two_painted_cars_keep_their_colors_across_a_switch_of_the_model(user: User, tmp_path: Path) -> None:
+    user.drop(write_folder(tmp_path / "maps", small_maps(2)))
+    user.sees("command.textContent", "street")
+    user.click("#compare")
+    for color, car in (("yellow", NEAR_CAR), ("red", LEFT_CAR)):
+        user.click(f"#car-paints [value={color}]")
+        user.click("#canvas", *car)
+        user.sees(f"command.textContent.includes('={color}') && !save.disabled", "street")
+    user.click("#street-model [value=street]")
+    user.sees("document.getElementById('status').textContent.includes('Your paints return with street-hd')", "street")
+    assert "--paint" not in user.text("#command")
+    user.reload()
+    user.click("#street-model [value=street-hd]")
+    user.sees("command.textContent.includes('translate street-hd ') && !save.disabled", "street")
+    first = user.save(user.text("#command").split()[-1])[0].astype(int)
+    yellow, red = (first[int(down * first.shape[0]), int(across * first.shape[1])] for across, down in (NEAR_CAR, LEFT_CAR))
+    assert min(yellow[:2]) > yellow[2] + 50
+    assert red[0] > max(red[1:]) + 30
 
 
 def test_a_folder_of_maps_becomes_a_street_in_any_light_and_is_checked(user: User, tmp_path: Path) -> None:

@@ -19,11 +19,11 @@ from vidgen.models.conditions.settings import ConditionSettings
 from vidgen.nn.classes import find_classes
 from vidgen.system import config
 from vidgen.training.data.clips import Clips
-from vidgen.training.data.sequences import find_sequences
+from vidgen.training.data.sequences import find_sequences, with_alignment
 from vidgen.training.data.settings import DataSettings
 from vidgen.training.survey import find_split
 from vidgen.training.survey.doubts import refuse_faults
-from vidgen.training.survey.pair_checks import check_pairs
+from vidgen.training.survey.pair_checks import PairCheck, check_label_maps, check_pairs, has_checked_pairs
 
 log = logging.getLogger(__name__)
 
@@ -48,7 +48,8 @@ class ClipDataset(Dataset[dict[str, Tensor]]):
         fit: if `size` has another aspect than the frames, crop uses their middle, and stretch distorts them.
         flow: the engine that estimates the flow of the target, or None for no flow.
         cache_mb: the memory that each worker uses for decoded frames and their flow.
-        is_checked: compare the sides of paired video as training does: correct offsets and shifts, and refuse unrelated pairs.
+        is_checked: compare images or label maps with their targets, as training does: correct offsets and shifts, and refuse
+            unrelated pairs.
 
     Attributes:
         table: the classes of the label maps, or None.
@@ -84,6 +85,9 @@ class ClipDataset(Dataset[dict[str, Tensor]]):
         sequences = find_sequences(self._settings)
         table, self._reader = find_classes(path, self._settings, sequences, label_table, label_encoding)
         self.table = table
+        if table is not None and is_checked and has_checked_pairs(self._settings):
+            self._settings = _corrected(self._settings, check_label_maps(sequences, self._reader or table))
+            sequences = with_alignment(sequences, self._settings.alignment)
         self._starts = [
             (number, first)
             for number, sequence in enumerate(sequences)
@@ -148,7 +152,10 @@ def _settings(root: Path, split: str, size: tuple[int, int] | None, fit: str, ca
     if layout.source is None or not is_checked:
         return settings
     pairs = settings.model_copy(update={"condition": ConditionSettings(pictures=(layout.source,))})
-    found = check_pairs(find_sequences(pairs), may_differ=True)
+    return _corrected(settings, check_pairs(find_sequences(pairs), may_differ=True))
+
+
+def _corrected(settings: DataSettings, found: PairCheck) -> DataSettings:
     hint = "make the two sides match, or pass is_checked=False if they do belong together"
     for doubt in refuse_faults(replace(doubt, hint=hint) if doubt.hint else doubt for doubt in found.doubts):
         log.warning("%s", doubt)

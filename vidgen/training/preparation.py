@@ -41,7 +41,7 @@ from vidgen.training.resuming import check_same_classes
 from vidgen.training.run import Folder
 from vidgen.training.settings import FlowSettings, RunSettings
 from vidgen.training.survey.doubts import refuse_faults
-from vidgen.training.survey.pair_checks import Alignment, PairCheck, check_pairs, has_checked_pairs
+from vidgen.training.survey.pair_checks import Alignment, PairCheck, check_label_maps, check_pairs, has_checked_pairs
 from vidgen.training.timing import Pace, TimeLimit, measure
 from vidgen.types import Stage
 
@@ -60,7 +60,7 @@ class Prepared:
         translator: for a dry run, without values.
         flow: the engine of the reference flow, if the model needs one.
         samples: the clips that samples show.
-        doubts: what the check of paired video found and did about it, a line each.
+        doubts: what the check of the pairs found and did about it, a line each.
     """
 
     plan: Plan
@@ -126,9 +126,10 @@ def prepare(planned: Plan, folder: Folder, runtime: Runtime, *, dry_run: bool, r
     parallel.check_share(planned.settings.train.batch_size, planned.settings.train.micro_batch_size, parallel.world_size())
     refuse_faults(planned.faults)
     with preflight.reporting_all(planned.settings):
-        is_aligned_anew = planned.is_new and has_checked_pairs(planned.settings.data)
+        has_stored_flow = planned.settings.train.flow.engine == "folder" and planned.settings.data.paired_video is None
+        is_aligned_anew = planned.is_new and has_checked_pairs(planned.settings.data) and not has_stored_flow
         settings, sequences, table = _open_data(planned.settings.with_data(alignment={}) if is_aligned_anew else planned.settings)
-        found = check_pairs(sequences, may_differ=settings.data.paired_video is None) if is_aligned_anew else PairCheck((), {})
+        found = _compared(settings, sequences, table) if is_aligned_anew else PairCheck((), {})
         doubts = tuple(refuse_faults(found.doubts))
         if found.alignment:
             planned = replan(found.alignment)
@@ -168,6 +169,12 @@ def _open_data(settings: RunSettings) -> tuple[RunSettings, list[ClipSequence], 
     sequences = find_sequences(settings.data)
     settings = settings.model_copy(update={"data": find_classes(settings.data, sequences)})
     return settings, sequences, find_table(settings.data, sequences)
+
+
+def _compared(settings: RunSettings, sequences: list[ClipSequence], table: LabelTable | None) -> PairCheck:
+    if table is not None:
+        return check_label_maps(sequences, table)
+    return check_pairs(sequences, may_differ=settings.data.paired_video is None)
 
 
 def _size_of(settings: RunSettings, sequences: list[ClipSequence], table: LabelTable | None) -> tuple[int, int]:

@@ -122,7 +122,7 @@ def train(
         return result_in(folder, requeue)
 
     def replan(alignment: Alignment) -> Plan:
-        if not isinstance(subject, Survey):
+        if not isinstance(subject, Survey) or not subject.is_paired:
             return planned
         return plan(subject.with_change_measured(alignment), request, _initial_model(request.initial_weights))
 

@@ -27,7 +27,7 @@ from vidgen.training.survey.contents import FEW_VALUES
 from vidgen.training.survey.doubts import Doubt
 from vidgen.training.survey.layout import Layout, describe_pair, describe_unread
 from vidgen.training.survey.names import kind_by_name
-from vidgen.training.survey.pair_checks import check_pairs
+from vidgen.training.survey.pair_checks import check_label_maps, check_pairs, has_checked_pairs
 
 _ANNOTATIONS = (".json", ".xml", ".txt")
 _UNNAMED_TARGET = "used as the real images, although its name does not suggest it"
@@ -85,6 +85,8 @@ def inspect_layout(layout: Layout) -> Inspection:
     if source is None:
         is_plain = kind_by_name(data.target) or data.target in (".", "*/*", data.condition.labels and data.condition.labels.folder)
         result.notes += [] if is_plain or data.pattern else [f"{paths.display(data.target)}: {_UNNAMED_TARGET}"]
+        if result.table is not None and has_checked_pairs(data) and not result.faults:
+            result.add(check_label_maps(find_sequences(data), result.table, is_thorough=True).doubts)
         return result
     result.translates = describe_pair(data, source)
     if not result.faults:

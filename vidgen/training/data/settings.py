@@ -130,7 +130,7 @@ class DataSettings(Settings):
     paired_video: PairedVideoSettings | None = None
     """Train on crops at the full size, and take the optical flow from the input."""
     is_checked: bool = True
-    """If the one input is an image: align the pairs before a new run, and refuse those that are unrelated."""
+    """If the input is one image or a label map: align the pairs before a new run, and refuse those that are unrelated."""
     alignment: Mapping[str, tuple[AlignedPart, ...]] = Field(default_factory=dict)
     """The parts to use of each misaligned sequence, by its name. The check of a new run measures them."""
     upscale: Annotated[int, Field(ge=1, le=MAX_UPSCALE)] = 1

@@ -68,7 +68,7 @@ class Misalignment:
         return not self.offset and self.displacement is None
 
 
-class _Fits(NamedTuple):
+class Fits(NamedTuple):
     """How well an input fits the targets from `reach` frames before it to `reach` after it; NaN beyond the clip's ends."""
 
     by_offset: np.ndarray
@@ -95,7 +95,7 @@ def find_misalignment(
     Raises:
         InputError: a frame cannot be read.
     """
-    in_time = _first_fault_in_time(clip, num_windows, needs_common_edges, step)
+    in_time = first_fault_in_time(clip, num_windows, lambda fits: _first_fault(clip, fits, needs_common_edges), step)
     in_space = _first_displacement(clip, num_registered)
     if in_time is None:
         return in_space and _examined(clip, in_space)
@@ -118,10 +118,15 @@ def _frame(source: FrameSource, index: int) -> np.ndarray:
 # --- in time ----------------------------------------------------------------------------------------------------------------
 
 
-def _first_fault_in_time(
-    clip: Clip, num_windows: int | None, needs_common_edges: bool, step: Callable[[], None]
+def first_fault_in_time(
+    clip: Clip, num_windows: int | None, judge: Callable[[dict[int, Fits]], Misalignment | None], step: Callable[[], None]
 ) -> Misalignment | None:
-    fits: dict[int, _Fits] = {}
+    """Compare inputs with the targets around them, until it is known at which frame the first fault begins.
+
+    Args:
+        judge: gives the first fault among the frames that were compared so far.
+    """
+    fits: dict[int, Fits] = {}
 
     def compare(frames: range, reach: int) -> None:
         for index, found in zip(frames, _fits_of(clip, frames, reach), strict=True):
@@ -137,7 +142,7 @@ def _first_fault_in_time(
     else:
         for number in range(1, num_windows + 1):  # a fault usually lasts to the end, which may fade out
             compare_window(clip.first + int(clip.num_frames * (number - 0.1) / num_windows))
-    while fault := _first_fault(clip, dict(sorted(fits.items())), needs_common_edges):
+    while fault := judge(dict(sorted(fits.items()))):
         compared_before = max((index for index in fits if index < fault.first), default=clip.first - 1)
         if compared_before == fault.first - 1:
             break
@@ -145,7 +150,7 @@ def _first_fault_in_time(
     return fault
 
 
-def _fits_of(clip: Clip, frames: range, reach: int) -> Iterator[_Fits]:
+def _fits_of(clip: Clip, frames: range, reach: int) -> Iterator[Fits]:
     """Compare some inputs with the targets around them, reading each frame once."""
     start, stop = max(clip.first, frames.start - reach), min(_stop(clip), frames.stop + reach)
     described = ((signature(frame.pixels), is_mostly_blank(frame.pixels)) for frame in clip.target.between(start, stop))
@@ -155,13 +160,13 @@ def _fits_of(clip: Clip, frames: range, reach: int) -> Iterator[_Fits]:
         around.append(next(targets))
         own, partner = signature(frame.pixels), around[reach]
         by_offset = np.array([np.nan if target is None else own @ target[0] for target in around], np.float32)
-        yield _Fits(by_offset, is_mostly_blank(frame.pixels) or partner is None or partner[1])
+        yield Fits(by_offset, is_mostly_blank(frame.pixels) or partner is None or partner[1])
 
 
-def _first_fault(clip: Clip, fits: dict[int, _Fits], needs_common_edges: bool) -> Misalignment | None:
+def _first_fault(clip: Clip, fits: dict[int, Fits], needs_common_edges: bool) -> Misalignment | None:
     """Return the first stretch of the compared frames that have an offset, or no partner."""
     frames, table = list(fits), np.stack([found.by_offset for found in fits.values()])
-    offsets = _best_offsets(table)
+    offsets = best_offsets(table)
     on_path = table[np.arange(len(table)), offsets + table.shape[1] // 2]
     is_telling = ~np.array([found.is_blank for found in fits.values()]) & ~np.isnan(on_path)
     is_unmatched = is_telling & (on_path < LEAST_FIT)
@@ -187,7 +192,7 @@ def _is_related(clip: Clip, fits: np.ndarray) -> bool:
     return clip.num_frames == 1 or show_same_scene([(input_of(clip), clip.target)]) is not False
 
 
-def _best_offsets(fits: np.ndarray) -> np.ndarray:
+def best_offsets(fits: np.ndarray) -> np.ndarray:
     """Return the cheapest path of offsets [T] through fits [T,2*reach+1], by Viterbi's algorithm."""
     offsets = np.arange(fits.shape[1]) - fits.shape[1] // 2
     costs = np.log(np.maximum(1 - fits, 0) + _PERFECT_MISFIT)
@@ -244,7 +249,7 @@ def _displacement(given: np.ndarray, target: np.ndarray) -> tuple[Displacement |
 
 def _examined(clip: Clip, fault: Misalignment) -> Misalignment:
     """Find the true offset of a faulty stretch, or the displacement that only looked like one."""
-    reach = int(np.clip(_WIDE_SEARCH_PIXELS / (2 * np.prod(clip.target.size)), *_WIDE_REACHES))
+    reach = wide_reach(clip)
     stop = _stop(clip) if fault.last is None else fault.last + 1
     probes = spread_over(range(fault.first, min(stop, fault.first + reach)), WINDOW_FRAMES)
     is_glitch = fault.last is not None and not fault.offset  # its inputs would only be found in the targets next to it
@@ -259,12 +264,12 @@ def _examined(clip: Clip, fault: Misalignment) -> Misalignment:
         besides, fit = _displacement(given, _frame(clip.target, index + offset))
         # In a pan, an offset and a shift explain the same, and the offset is likelier. Both together need more evidence.
         if in_place is None or fit_in_place < fit + (_CLEAR_GAIN if besides is None else -_CLEAR_GAIN):
-            first, last = _first_without_partner(clip, fault.first, offset), fault.last if offset == fault.offset else None
+            first, last = first_without_partner(clip, fault.first, offset), fault.last if offset == fault.offset else None
             return Misalignment(first, last, offset, abs(offset) == reach, besides)
     return replace(fault, offset=0, displacement=in_place or fault.displacement)
 
 
-def _first_without_partner(clip: Clip, first: int, offset: int) -> int:
+def first_without_partner(clip: Clip, first: int, offset: int) -> int:
     """Return where a fault begins if the target lacks some frames. Their inputs fit nowhere, so `first` may be any of them."""
 
     def is_past_gap(index: int) -> bool:
@@ -277,8 +282,13 @@ def _first_without_partner(clip: Clip, first: int, offset: int) -> int:
     return first if offset > 0 else bisect.bisect_left(range(first), True, lo=max(clip.first, first + offset), key=is_past_gap)
 
 
-def _true_offset(clip: Clip, probes: list[int], reach: int, suspected: int) -> int:
-    """Return the offset within `reach` at which some inputs fit clearly best, or else the suspected one if they fit there."""
+def wide_reach(clip: Clip) -> int:
+    """Return the largest offset that is tried once a clip is known to be misaligned."""
+    return int(np.clip(_WIDE_SEARCH_PIXELS / (2 * np.prod(clip.target.size)), *_WIDE_REACHES))
+
+
+def fit_by_offset(clip: Clip, probes: list[int], reach: int) -> Callable[[int], float]:
+    """Return a function that gives the mean fit of some inputs at any offset within `reach`."""
     inputs = np.stack([signature(_frame(input_of(clip), index)) for index in probes])
     start, stop = max(clip.first, probes[0] - reach), min(_stop(clip), probes[-1] + reach + 1)
     fits = np.stack([inputs @ signature(frame.pixels) for frame in clip.target.between(start, stop)])
@@ -287,6 +297,12 @@ def _true_offset(clip: Clip, probes: list[int], reach: int, suspected: int) -> i
         found = [fits[index + offset - start, number] for number, index in enumerate(probes) if start <= index + offset < stop]
         return float(np.mean(found)) if found else 0.0
 
+    return fit_at
+
+
+def _true_offset(clip: Clip, probes: list[int], reach: int, suspected: int) -> int:
+    """Return the offset within `reach` at which some inputs fit clearly best, or else the suspected one if they fit there."""
+    fit_at = fit_by_offset(clip, probes, reach)
     best = max(range(-reach, reach + 1), key=fit_at)
     if best and fit_at(best) >= max(LEAST_SEARCHED_FIT, fit_at(suspected) + _PERFECT_MISFIT):
         return best

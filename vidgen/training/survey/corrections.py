@@ -40,11 +40,14 @@ class Correction:
     num_unrelated: int
 
 
-def corrected(clip: Clip, found: Misalignment, find: Callable[[Clip], Misalignment | None]) -> Correction | None:
+def corrected(
+    clip: Clip, found: Misalignment, find: Callable[[Clip], Misalignment | None], *, is_measured: bool = False
+) -> Correction | None:
     """Correct a clip whose first misalignment is known. Return None if that fails, or costs more than half of its related pairs.
 
     Args:
         find: gives the first misalignment of a part.
+        is_measured: whether its displacements are shifts that hold for a whole part. Otherwise, several frames are registered.
     """
     parts: list[AlignedPart] = []
     misalignments: list[Misalignment] = []
@@ -67,7 +70,8 @@ def corrected(clip: Clip, found: Misalignment, find: Callable[[Clip], Misalignme
             without_partner = max(0, -fault.offset)  # the inputs whose targets were dropped
             first = rest.first if is_at_start and not parts else fault.first + without_partner + unsure
             rest = AlignedPart(first=first, offset=rest.offset + fault.offset, matrix=rest.matrix)
-            rest = _registered(clip, rest, fault.last) if fault.displacement else rest
+            if fault.displacement:
+                rest = _shifted(rest, fault.displacement.shift) if is_measured else _registered(clip, rest, fault.last)
         view = None if rest is None else clip.aligned(rest)
         fault = None if view is None else find(view)
     if rest is not None and view is not None:
@@ -76,6 +80,11 @@ def corrected(clip: Clip, found: Misalignment, find: Callable[[Clip], Misalignme
     if 2 * num_kept < clip.num_frames - num_unrelated:
         return None
     return Correction(tuple(parts), tuple(misalignments), num_unrelated)
+
+
+def _shifted(part: AlignedPart, shift: np.ndarray) -> AlignedPart:
+    (_, _, x), (_, _, y) = part.matrix or np.zeros((2, 3))
+    return part.model_copy(update={"matrix": ((1.0, 0.0, float(x + shift[0])), (0.0, 1.0, float(y + shift[1])))})
 
 
 def _registered(clip: Clip, part: AlignedPart, last: int | None) -> AlignedPart:

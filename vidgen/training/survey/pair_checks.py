@@ -6,8 +6,8 @@ import functools
 import itertools
 import logging
 import math
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, replace
 
 import numpy as np
 
@@ -17,6 +17,8 @@ from vidgen.media.imaging.label_maps import is_shaded
 from vidgen.media.imaging.motion import reduced
 from vidgen.media.imaging.pixels import as_levels
 from vidgen.media.imaging.registration import Displacement
+from vidgen.media.label_recognition import LabelReader
+from vidgen.media.labels import LabelTable
 from vidgen.media.sampling import spread_over
 from vidgen.system import progress
 from vidgen.training.data.deep_pairs import in_working_space
@@ -25,6 +27,7 @@ from vidgen.training.data.settings import AlignedPart, DataSettings
 from vidgen.training.survey.alignment import LEAST_MOVE_PIXELS, STRONG_FIT, WINDOW_FRAMES, Misalignment, find_misalignment, input_of
 from vidgen.training.survey.corrections import Correction, corrected
 from vidgen.training.survey.doubts import Doubt
+from vidgen.training.survey.label_alignment import OutlineSource, find_label_misalignment, needs_check
 from vidgen.training.survey.scenes import LEAST_FIT, signature
 
 log = logging.getLogger(__name__)
@@ -40,6 +43,10 @@ _MOST_DESCRIBED = 5
 """So many findings are reported. After so many faults, the check ends."""
 _MOST_LEFT_OUT = 0.05
 """Up to this share, unrelated pairs are accidents, such as a flash or a slate, and are left out. More mean a mix-up."""
+_MOST_MISFIT_STILLS = 0.2
+"""A single label map says little, so only more than this share of unrelated ones mean a mix-up. Fewer are kept."""
+_MOST_LABELED_CLIPS = 24
+"""Of more labeled clips, the others are compared only if one of these is misaligned."""
 _MOST_CORRECTED = 2000
 """Their alignment must fit into a configuration file."""
 _UNCHECKED = "if the two sides do belong together, as a drawing and its photo may, add `set` data.is_checked=false"
@@ -75,9 +82,14 @@ class _Finding:
 
 
 def has_checked_pairs(data: DataSettings) -> bool:
-    """Whether some data are pairs of images that `check_pairs` is to compare. Stored flow would not follow a correction."""
+    """Whether some data have images or label maps that are to be compared with their targets.
+
+    Stored flow and further inputs would not follow a correction.
+    """
+    kinds = {item.kind for item in data.condition.file_inputs if item.folder is not None}
+    is_comparable = data.condition.is_one_image or kinds - {"instances"} == {"labels"}
     is_wanted = data.is_checked and (data.paired_video is None or data.paired_video.is_checked)
-    return is_wanted and data.condition.is_one_image and not (data.unpaired or data.sources or data.flow)
+    return is_wanted and is_comparable and not (data.unpaired or data.sources or data.flow)
 
 
 def check_pairs(clips: Sequence[Clip], *, is_thorough: bool = False, may_differ: bool = False) -> PairCheck:
@@ -101,7 +113,8 @@ def check_pairs(clips: Sequence[Clip], *, is_thorough: bool = False, may_differ:
     usual_fit = float(np.median(list(itertools.starmap(_fit, pairs))))
     are_filmed = all(map(is_shaded, itertools.chain(*pairs)))  # a night or a sky may be blank, but is no drawing
     is_lenient = may_differ and usual_fit < STRONG_FIT and not (are_filmed and usual_fit < LEAST_FIT)
-    search = functools.partial(_findings, clips, needs_common_edges=usual_fit >= STRONG_FIT or are_filmed, is_lenient=is_lenient)
+    find = functools.partial(find_misalignment, needs_common_edges=usual_fit >= STRONG_FIT or are_filmed)
+    search = functools.partial(_findings, clips, find, is_lenient=is_lenient)
     findings, faulty = search(is_thorough=is_thorough)
     are_sampled_stills = not is_thorough and sum(clip.num_frames for clip in clips) == len(clips) > _MOST_REGISTERED
     if findings and not (faulty or is_lenient) and are_sampled_stills:  # each needs its own correction
@@ -113,7 +126,39 @@ def check_pairs(clips: Sequence[Clip], *, is_thorough: bool = False, may_differ:
     doubts += _differing_rates(clips)
     if all(itertools.starmap(_only_loses_color, pairs)):
         doubts.append(Doubt("note", "the input has colors, but the target is gray; are they swapped?"))
-    return PairCheck(tuple(doubts), {each.clip.name: each.correction.parts for each in findings if each.correction})
+    return PairCheck(tuple(doubts), _alignment(findings))
+
+
+def check_label_maps(clips: Sequence[Clip], table: LabelTable | LabelReader, *, is_thorough: bool = False) -> PairCheck:
+    """Compare the outlines of label maps with the edges of their frames. Maps that vidgen made of these frames need no check.
+
+    Args:
+        is_thorough: see `check_pairs`.
+
+    Raises:
+        InputError: a frame cannot be read, or a map has a value that the table lacks.
+    """
+    clips = [replace(clip, inputs={"labels": OutlineSource(clip.inputs["labels"], table)}) for clip in filter(needs_check, clips)]
+    if not clips:
+        return PairCheck((), {})
+    are_stills = all(clip.num_frames == 1 for clip in clips)
+    most_unrelated = _MOST_MISFIT_STILLS if are_stills else _MOST_LEFT_OUT
+
+    def search(chosen: Sequence[Clip]) -> tuple[list[_Finding], list[_Finding]]:
+        found, faulty = _findings(
+            chosen, find_label_misalignment, is_thorough=is_thorough or are_stills, are_labels=True, most_unrelated=most_unrelated
+        )
+        return [each for each in found if not (are_stills and each.first.is_unrelated)], faulty
+
+    sample = clips if is_thorough else spread_over(clips, _MOST_REGISTERED if are_stills else _MOST_LABELED_CLIPS)
+    findings, faulty = search(sample)
+    if findings and not faulty and len(sample) < len(clips):  # each needs its own correction
+        findings, faulty = search(clips)
+    return PairCheck(tuple(_faults(faulty) if faulty else _corrections(findings)), _alignment(findings))
+
+
+def _alignment(findings: Sequence[_Finding]) -> Alignment:
+    return {each.clip.name: each.correction.parts for each in findings if each.correction}
 
 
 def _faults(findings: Sequence[_Finding]) -> Iterator[Doubt]:
@@ -173,7 +218,13 @@ def _differing_rates(clips: Sequence[Clip]) -> Iterator[Doubt]:
 
 
 def _findings(
-    clips: Sequence[Clip], *, is_thorough: bool, needs_common_edges: bool, is_lenient: bool
+    clips: Sequence[Clip],
+    find: Callable[..., Misalignment | None],
+    *,
+    is_thorough: bool,
+    is_lenient: bool = False,
+    are_labels: bool = False,
+    most_unrelated: float = _MOST_LEFT_OUT,
 ) -> tuple[list[_Finding], list[_Finding]]:
     """Return the misaligned clips, and those of them that are faults. Sampling limits the time, unless it is to be thorough."""
     num_pairs = sum(clip.num_frames for clip in clips)
@@ -188,24 +239,23 @@ def _findings(
     registered = set(spread_over(range(len(clips)), len(clips) if is_thorough or num_pairs > len(clips) else _MOST_REGISTERED))
     in_each = _REGISTERED_IN_CLIP if is_thorough else int(np.clip(_MOST_REGISTERED // len(clips), 1, _REGISTERED_IN_CLIP))
 
-    most_left_out = _MOST_LEFT_OUT * sum(clip.num_frames for clip in clips)
+    most_left_out = most_unrelated * sum(clip.num_frames for clip in clips)
 
     findings: list[_Finding] = []
     with progress.task("checking the pairs", total) as update:
         num_done = itertools.count(1)
 
-        def find(clip: Clip, num_registered: int) -> Misalignment | None:
-            return find_misalignment(
+        def first_in(clip: Clip, num_registered: int) -> Misalignment | None:
+            return find(
                 clip,
                 num_windows=_num_windows(clip, share),
                 num_registered=num_registered,
-                needs_common_edges=needs_common_edges,
                 step=lambda: update(min(total, next(num_done))),
             )
 
         for number, clip in enumerate(clips):
-            if (first := find(clip, in_each if number in registered else 0)) is not None:
-                correction = corrected(clip, first, lambda part: find(part, _REGISTERED_IN_CLIP))
+            if (first := first_in(clip, in_each if number in registered else 0)) is not None:
+                correction = corrected(clip, first, lambda part: first_in(part, _REGISTERED_IN_CLIP), is_measured=are_labels)
                 if is_lenient and (correction is None or correction.num_unrelated):
                     continue
                 findings.append(_Finding(clip, first, correction))

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import itertools
 import json
+import multiprocessing
 import os
 import shlex
 import shutil
@@ -22,12 +23,13 @@ import sys
 import tempfile
 import time
 import urllib.request
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, NamedTuple
 
 import av
 import click
+import numpy as np
 from PIL import Image
 
 from tools.stress.same_training import REPOSITORY, checkout
@@ -61,6 +63,7 @@ FEATURES = {
     "street-hd": Feature(
         "translate street-hd {labels} -o out.mp4",
         "vidgen.load('street-hd').translate('{labels}').save(out)",
+        ("labels", "street", {"model": "street-hd"}),
     ),
     "street": Feature("translate street {labels} -o out.mp4"),
     "photo": Feature("animate {photo} --loop -o out.mp4", "vidgen.animate('{photo}').save(out)", ("photo", "loop", {})),
@@ -114,6 +117,16 @@ def write_maps(source: Path, size: tuple[int, int], folder: Path) -> Path:
     return folder
 
 
+def joined(maps: Path) -> Path:
+    """Write a folder of label maps as a lossless video, which the studio takes in one upload."""
+    with av.open(video := maps.with_suffix(".mkv"), "w") as target:
+        frames = [av.VideoFrame.from_ndarray(np.asarray(Image.open(file)), "gray") for file in sorted(maps.iterdir())]
+        stream = target.add_stream("ffv1", rate=17, width=frames[0].width, height=frames[0].height, pix_fmt="gray")
+        for frame in (*frames, None):
+            target.mux(stream.encode(frame))
+    return video
+
+
 def write_inputs(data: Path, size: str, folder: Path) -> dict[str, Any]:
     """Write a clip with its masks and a key frame, and a drive. Return the values of the placeholders."""
     width, height = SIZES[size]
@@ -133,7 +146,7 @@ def write_inputs(data: Path, size: str, folder: Path) -> dict[str, Any]:
         "key": folder / "0.png",
         "middle": f"{width * 2 // 5},{height * 2 // 5}",
         "photo": data / PHOTOS[size],
-        "labels": labels,
+        "labels": joined(labels),
     }
 
 
@@ -161,15 +174,16 @@ def time_job(file: Path, route: str, body: dict[str, Any]) -> float:
         return sum(os.times()[:4]) - started
 
 
-def measure(feature: Feature, inputs: dict[str, Any], before: Path, scratch: Path) -> list[str]:
-    """Return the cells of a row."""
+def measure(feature: Feature, inputs: dict[str, Any], before: Path, scratch: Path, *, warms_up: bool) -> list[str]:
+    """Return the cells of a row. A run to warm up compiles the modules and the loops that the command needs."""
 
     def words(line: str) -> list[str]:
         return [word.format_map(inputs) for word in line.split()]
 
     command = ["-m", "vidgen", *words(feature.command)]
     with ThreadPoolExecutor() as pool:
-        earlier, now = pool.map(run, [command] * 2, (before, REPOSITORY), (scratch / "before", scratch / "now"))
+        for _ in range(2 if warms_up else 1):
+            earlier, now = pool.map(run, [command] * 2, (before, REPOSITORY), (scratch / "before", scratch / "now"))
     video, *options = words(feature.floor)
     floor = run(
         [str(Path(__file__).with_name("speed_floor.py")), str(scratch / "now" / video), *options], REPOSITORY, scratch / "floor"
@@ -180,7 +194,9 @@ def measure(feature: Feature, inputs: dict[str, Any], before: Path, scratch: Pat
         python = f"{float(run(['-c', script], REPOSITORY, scratch / 'python').output):.1f}"
     if feature.job:
         name, route, body = feature.job
-        studio = f"{time_job(inputs[name], route, body):.1f}"
+        # The peak memory of this process would count as that of every later command.
+        with ProcessPoolExecutor(mp_context=multiprocessing.get_context("spawn")) as processes:
+            studio = f"{processes.submit(time_job, inputs[name], route, body).result():.1f}"
     return [*(f"{cost.seconds:.1f} ({cost.megabytes:.0f} MB)" for cost in (earlier, now)), python, studio, f"{floor.seconds:.1f}"]
 
 
@@ -197,12 +213,11 @@ def main(data: Path, names: tuple[str, ...], before: str, sizes: tuple[str, ...]
         inputs = {size: write_inputs(data, size, scratch / size) | {"upscaler": scratch / "trained/run"} for size in SIZES}
         if "upscale" in names:
             run(["-m", "vidgen", *FEATURES["train"].command.format_map(inputs["small"]).split()], tree, scratch / "trained")
-        for checked_out in (tree, REPOSITORY):  # so that no row pays for compiling
-            run(["-m", "compileall", "-q", str(checked_out / "vidgen")], checked_out, scratch / "now")
         print("| feature | input | before | command | Python | studio | floor |\n|---|---|---|---|---|---|---|")
         for name in names:
             for size in sizes:
-                print(f"| {name} | {size} | {' | '.join(measure(FEATURES[name], inputs[size], tree, scratch))} |", flush=True)
+                cells = measure(FEATURES[name], inputs[size], tree, scratch, warms_up=size == sizes[0])
+                print(f"| {name} | {size} | {' | '.join(cells)} |", flush=True)
 
 
 if __name__ == "__main__":

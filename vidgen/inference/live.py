@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import logging
 import threading
 import time
@@ -27,6 +28,8 @@ Item = TypeVar("Item")
 
 _WINDOW_SECONDS = 3.0
 _NUM_LATENCIES = 600
+_NUM_WARM_UP_FRAMES = 2
+"""One without a past, and one with it."""
 _NUM_TIMED_FRAMES = 6
 """A session learns its frame rate from these. It depends on how many frames are skipped, so the stream cannot tell it."""
 
@@ -180,6 +183,14 @@ class Live:
         self._read.close()
         self._built.close()
 
+    def warm_up(self, frames: Iterable[Frame]) -> None:
+        """Translate the first frames of a clip and forget them, so that it does not play while the model loads and compiles."""
+        for frame in itertools.islice(frames, _NUM_WARM_UP_FRAMES):
+            session, arrays = self._arrays(LiveFrame(frame.pixels, time.monotonic(), frame.name, frame.palette))
+            session.step(arrays)
+        if self._session is not None:
+            self._session.reset()
+
     def run(self, deliver: Callable[[LiveImage], None]) -> None:
         """Translate until the stream ends or `stop` is called; `deliver` gets each image and should not take long.
 
@@ -222,12 +233,16 @@ class Live:
     def _building(self) -> None:
         try:
             while (frame := self._read.take()) is not None:
-                session, pixels = self._fitting(frame)
-                main = Frame(pixels if self._prepare is None else self._prepare(pixels), 0, frame.name, palette=frame.palette)
-                self._built.put((frame, session, session.build({item.name: main for item in self._model.inputs})))
+                self._built.put((frame, *self._arrays(frame)))
             self._built.close()
         except BaseException as error:
             self._built.close(error)
+
+    def _arrays(self, frame: LiveFrame) -> tuple[Session, Any]:
+        """The session, and what it reads for a frame."""
+        session, pixels = self._fitting(frame)
+        main = Frame(pixels if self._prepare is None else self._prepare(pixels), 0, frame.name, palette=frame.palette)
+        return session, session.build({item.name: main for item in self._model.inputs})
 
     def _fitting(self, frame: LiveFrame) -> tuple[Session, np.ndarray]:
         """The session, and the frame's pixels at the session's size: that of the first frame."""

@@ -34,11 +34,12 @@ from vidgen.app.pages.live import _QUALITY, LivePage, encode_jpeg
 from vidgen.errors import ConfigError, InputError
 from vidgen.inference.live import Latest, Live, LiveImage, Meter
 from vidgen.inference.model import Model
+from vidgen.inference.session import Session
 from vidgen.labeling.conditions import ConditionSettings
 from vidgen.labeling.head import FrameFeatures, train_head
 from vidgen.labeling.stream import StreamDrawer, StreamLabeler
 from vidgen.media.cameras import LiveFrame, decode_picture, is_stored, live_frames
-from vidgen.media.frames import open_sink, open_source
+from vidgen.media.frames import Frame, open_sink, open_source
 from vidgen.media.images import write_png
 from vidgen.media.imaging.drawings import line_art
 from vidgen.media.labels import LabelTable
@@ -128,6 +129,31 @@ def test_a_slow_network_skips_frames_instead_of_lagging(edges: Path) -> None:
     numbers = running.meter.describe()
     assert numbers["frames"] == len(seen)
     assert numbers["latency_ms_p95"] >= numbers["latency_ms_median"] > 0
+
+
+def test_a_clip_only_plays_once_the_model_has_run(edges: Path, clip: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    events, step = [], Session.step
+
+    def playing(*_: Any, **__: Any) -> Iterator[LiveFrame]:
+        events.append("play")
+        yield from frames_of(picture(0))
+
+    monkeypatch.setattr(command, "live_frames", playing)
+    monkeypatch.setattr(Session, "step", lambda *arguments: events.append("step") or step(*arguments))
+    assert live(edges, str(clip), out=str(tmp_path / "out.mp4"))["frames"] == 1
+    assert events == ["step", "step", "play", "step"]
+
+
+@pytest.mark.long
+def test_warming_up_leaves_no_trace_in_a_street() -> None:
+    labels = np.full((64, 128), 23, np.uint8)
+    labels[20:36, :50], labels[36:] = 11, 7
+    seen: list[LiveImage] = []
+    for first_frames in ([], [Frame(labels[:, ::-1].copy(), 0, "other")] * 2):
+        running = Live(Model.load("street-hd"), frames_of(labels))
+        running.warm_up(first_frames)
+        running.run(seen.append)
+    assert np.array_equal(seen[0].pixels, seen[1].pixels)
 
 
 def test_a_stream_that_changes_its_size_goes_on(edges: Path, caplog: pytest.LogCaptureFixture) -> None:

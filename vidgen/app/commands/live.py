@@ -137,18 +137,19 @@ class Live(Compute):
                 frames, patience = live_frames(self.source, kind=reads, stop=stopping), 10.0
                 if page is not None and Path(self.source).exists():
                     frames, patience = _once_viewed(frames, page, stopping), None
-            maps = open_source(self.source, kind=reads) if reads == "labels" and is_stored(self.source) else None
+            clip = open_source(self.source, kind=reads) if self.source != PAGE_CAMERA and is_stored(self.source) else None
             running = Stream(
                 loaded,
                 frames,
                 seed=self.seed,
-                table=loaded.label_reader(input_table(self.label_encoding, loaded), maps),
+                table=loaded.label_reader(input_table(self.label_encoding, loaded), clip if reads == "labels" else None),
                 work_size=self.work_size,
                 light=self.light,
                 weather=self.weather,
                 prepare=prepare,
                 patience=patience,
             )
+            running.warm_up(() if clip is None else clip)
             deliver = _delivery(stack, self.out, page, claim, running)
             if page is not None:
                 log.info("live at %s", page.address)

@@ -98,7 +98,7 @@ class Inspector:
         self._drift = DriftMeter()
         self._finds_morphing = finds_morphing
         if layers is not None:
-            self._melts = MeltFinder(lambda pixels, grid: layers(pixels, grid, [None])[0])
+            self._melts = MeltFinder(lambda pixels, grid: layers(pixels, grid, [None])[0], rate)
             self._consistency = ConsistencyMeter(layers, self.tracker.size, rate, self.tracker.covered, allows_for_motion=allows)
         self._is_apart = array("b")  # for each frame: whether it has little in common with the one before it
         self._are_lost = array("b")  # for each step that is no repeat: whether the flow cannot follow it

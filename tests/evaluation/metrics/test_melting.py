@@ -17,7 +17,7 @@ from vidgen.errors import ConfigError
 from vidgen.evaluation import answer
 from vidgen.evaluation.melts import melt_findings
 from vidgen.evaluation.metrics.letterbox import Letterbox
-from vidgen.evaluation.metrics.melting import STEPS_PER_LOOK, Melt, MeltFinder
+from vidgen.evaluation.metrics.melting import NUM_FURTHER_VIEWS, STEPS_PER_LOOK, Melt, MeltFinder
 from vidgen.media.frames import open_source
 
 SIDE = 20
@@ -45,7 +45,7 @@ class Colors:
 
 def melts_of(squares: list[tuple[int, tuple[int, int, int]] | None], features: Colors) -> list[Melt]:
     """Each frame has a square of a color at a column, on blue."""
-    finder = MeltFinder(features)
+    finder = MeltFinder(features, 10)
     for time, square in enumerate(squares):
         frame = np.full((176, 320, 3), (0, 0, 200), np.uint8)
         if square is not None:
@@ -70,9 +70,22 @@ def test_what_enters_or_passes_does_not_melt_but_what_pops_up_does() -> None:
     assert [melt.frame for melt in melts_of([None, None, (150, RED), (150, RED)], Colors())] == [2]
 
 
+def test_a_thing_that_swings_between_two_looks_within_half_a_second_does_not_melt() -> None:
+    def frames_found(num_held: int) -> list[int]:
+        squares = [(150, GREEN if time // num_held % 2 else RED) for time in range(45)]
+        return [melt.frame for melt in melts_of(squares, Colors()) if 5 < melt.frame < 40]
+
+    assert frames_found(4) == []
+    assert frames_found(7) == [7, 14, 21, 28, 35]
+
+
+def test_a_thing_that_crosses_a_place_in_one_step_does_not_pop_up() -> None:
+    assert melts_of([None, None, None, (150, RED), (176, RED), (202, RED)], Colors()) == []
+
+
 def test_unrest_nearby_hides_a_change_unless_it_takes_one_step() -> None:
     def frames_found(colors: list[tuple[int, int, int]]) -> list[int]:
-        finder = MeltFinder(Colors())
+        finder = MeltFinder(Colors(), 10)
         for time, color in enumerate(colors):
             frame = np.full((176, 320, 3), (0, 0, 200), np.uint8)
             frame[60:120, 130:190] = np.add(np.multiply(color, 0.07), (0, 0, 186))  # fainter parts of the same object
@@ -88,7 +101,8 @@ def test_the_network_sees_a_bounded_number_of_crops_and_none_of_a_calm_video() -
     calm, blinking = Colors(), Colors()
     melts_of([(150, RED)] * 12, calm)
     melts_of([(150, RED), (150, GREEN)] * 6, blinking)
-    assert (calm.num_calls, blinking.num_calls) == (0, 2 * 12 // STEPS_PER_LOOK)
+    assert calm.num_calls == 0
+    assert 0 < blinking.num_calls <= 2 * (1 + NUM_FURTHER_VIEWS) * 12 // STEPS_PER_LOOK
 
 
 def test_changes_of_one_place_are_one_finding_however_long_the_video() -> None:

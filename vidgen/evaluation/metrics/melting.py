@@ -2,11 +2,13 @@
 
 A real thing has to come from somewhere, so it disturbs its surroundings: a limb, a flame or a passing car leaves pixels around it
 that the optical flow cannot explain. A generated object changes on the spot. DINOv2 is too slow to look at every frame closely, so
-there are two stages:
+there are three stages:
 
 1. Pixels name *suspects*: places whose colors the frame before does not have along the flow.
 2. DINOv2 describes a crop around the most suspicious ones in both frames. The `change` of a suspect is by how much its patches
    match worse than the others of the crop, reduced by the unrest around it and by its own motion.
+3. An eyelid opens again, a leg swings back, and what was hidden comes out. So the patches of either frame are also looked for in
+   the half second beyond the other one, and their best match counts.
 
 Pixels and levels are those of `vidgen.evaluation.metrics.changes`. tools/benchmarks/marked_faults.py measures the settings.
 """
@@ -16,6 +18,7 @@ from __future__ import annotations
 import math
 from collections import deque
 from collections.abc import Iterator, Sequence
+from itertools import zip_longest
 from typing import NamedTuple
 
 import cv2
@@ -43,6 +46,8 @@ MIN_CALM = 0.4
 """Below it, hardly any change would count."""
 SWAP_LEVELS, SWAP_RATIO = 50.0, 10.0
 """A place with this much unexplained color, and so many times that of the steps before and after, was swapped at once."""
+VIEW_SECONDS, NUM_FURTHER_VIEWS = 0.1, 5
+"""Between the further crops on each side of a step, and their number. They span a blink, and a step of a walker."""
 CROP_PATCHES = 8
 MIN_CROP_PIXELS = 72
 _CROP_SIZE = (PATCH_PIXELS * CROP_PATCHES,) * 2
@@ -94,29 +99,39 @@ class _View(NamedTuple):
 
 
 class _Suspect(NamedTuple):
-    """A possible `Melt`, with its unexplained levels, and from 0 to 1 how `calm` it and its surroundings are."""
+    """A possible `Melt`, with its unexplained levels, and from 0 to 1 how `calm` it and its surroundings are.
+
+    Its views `before` and `after` the step begin with those next to it.
+    """
 
     frame: int
     box: np.ndarray
     motion: np.ndarray
     levels: float
     calm: float
-    before: _View
-    after: _View
+    before: list[_View]
+    after: list[_View]
 
     @property
     def is_at_border(self) -> bool:
         return bool(self.box.min() == 0 or self.box.max() == 1)
 
+    def view_in(self, frame: int, pixels: np.ndarray, size: np.ndarray) -> _View:
+        """Crop a frame at the place to which the surroundings carry the suspect; `size` is (width, height) of the flow."""
+        return _view(pixels, (self.box.reshape(2, 2) + (frame - self.frame) * self.motion) * size, size)
+
 
 class MeltFinder:
-    """Takes the frames of a video, and keeps the crops of at most one block of them."""
+    """Takes the frames of a video of `rate` frames per second, and keeps the crops of little more than one block of them."""
 
-    def __init__(self, features: PatchFeatures) -> None:
+    def __init__(self, features: PatchFeatures, rate: float) -> None:
         self._features = features
+        self._view_stride = max(round(VIEW_SECONDS * rate), 1)
+        self._viewed: deque[tuple[int, np.ndarray]] = deque(maxlen=NUM_FURTHER_VIEWS + 2)
         self._last: tuple[np.ndarray, np.ndarray] | None = None
         self._steps: deque[_Step | None] = deque([None, None], maxlen=_NUM_KEPT_STEPS)
         self._suspects: list[_Suspect] = []
+        self._chosen: list[_Suspect] = []  # they wait for their later views
         self._num_steps = 0
         self._melts: list[Melt] = []
 
@@ -139,40 +154,68 @@ class MeltFinder:
             step = _Step(frame, last_pixels, pixels, flow, unexplained, levels)
         self._last = pixels, small
         self._advance(step)
+        if frame % self._view_stride == 0:
+            self._viewed.append((frame, pixels))
+            for suspect in (*self._suspects, *self._chosen):
+                if len(suspect.after) <= NUM_FURTHER_VIEWS:
+                    suspect.after.append(suspect.view_in(frame, pixels, np.array(flow.shape[1::-1])))
         self._num_steps += 1
         if self._num_steps == BLOCK_STEPS:
-            self._look_at_block()
+            self._choose_suspects()
+        while self._chosen and len(self._chosen[0].after) > NUM_FURTHER_VIEWS:
+            self._judge(self._chosen.pop(0))
 
     def finish(self) -> list[Melt]:
         """List the melts of the video in the order of time."""
         self._advance(None)
-        self._look_at_block()
+        self._choose_suspects()
+        while self._chosen:
+            self._judge(self._chosen.pop(0))
         return sorted(self._melts, key=lambda melt: melt.frame)
 
     def _advance(self, step: _Step | None) -> None:
         """Name the suspects of the step before this one, now that both of its neighbors are known."""
         self._steps.append(step)
         if (middle := self._steps[1]) is not None:
-            self._suspects += _suspects(middle, [each for each in self._steps if each is not None])
+            earlier = [(frame, pixels) for frame, pixels in reversed(self._viewed) if frame < middle.frame - 1]
+            self._suspects += _suspects(middle, [each for each in self._steps if each is not None], earlier[:NUM_FURTHER_VIEWS])
 
-    def _look_at_block(self) -> None:
+    def _choose_suspects(self) -> None:
+        """End a block, and keep the suspects at which DINOv2 is to look."""
         num_looks = max(math.ceil(self._num_steps / STEPS_PER_LOOK), 1)
         self._suspects.sort(key=lambda suspect: (suspect.is_at_border, -suspect.levels * suspect.calm))
-        for suspect in self._suspects[:num_looks]:
-            change = self._change(suspect) * suspect.calm
-            if change >= (MIN_CHANGE if suspect.calm >= RESTLESS_CALM else MIN_RESTLESS_CHANGE):
-                self._melts.append(Melt(suspect.frame, suspect.box, suspect.motion, change))
+        self._chosen += self._suspects[:num_looks]
         self._suspects = []
         self._num_steps = 0
 
-    def _change(self, suspect: _Suspect) -> float:
-        """Measure by how much a suspect's patches match worse in the other frame than the rest of its crops do."""
-        grid = CROP_PATCHES, CROP_PATCHES
-        before, after = (self._features(view.pixels, grid).reshape(*grid, -1) for view in (suspect.before, suspect.after))
-        gone = _excess(distances_nearby(before, after), suspect.before.patches)
-        new = _excess(distances_nearby(after, before), suspect.after.patches)
-        # At the border, things may enter or leave. Only one that is replaced by another counts there.
-        return min(gone, new) if suspect.is_at_border else (gone + new) / 2
+    def _judge(self, suspect: _Suspect) -> None:
+        """Note a melt, unless some views explain the suspect. The first two explain most."""
+        change = 0.0
+        for change in self._changes(suspect):
+            if change < (MIN_CHANGE if suspect.calm >= RESTLESS_CALM else MIN_RESTLESS_CHANGE):
+                return
+        self._melts.append(Melt(suspect.frame, suspect.box, suspect.motion, change))
+
+    def _changes(self, suspect: _Suspect) -> Iterator[float]:
+        """Measure by how much a suspect's patches match worse beyond the step than the rest of its crops do, in ever more views."""
+        before, after = self._described(suspect.before[0]), self._described(suspect.after[0])
+        to_later, to_earlier = distances_nearby(before, after), distances_nearby(after, before)
+
+        def change() -> float:
+            gone, new = _excess(to_later, suspect.before[0].patches), _excess(to_earlier, suspect.after[0].patches)
+            # At the border, things may enter or leave. Only one that is replaced by another counts there.
+            return suspect.calm * (min(gone, new) if suspect.is_at_border else (gone + new) / 2)
+
+        yield change()
+        for earlier, later in zip_longest(suspect.before[1:], suspect.after[1:]):
+            if earlier is not None:
+                to_earlier = np.minimum(to_earlier, distances_nearby(after, self._described(earlier)))
+            if later is not None:
+                to_later = np.minimum(to_later, distances_nearby(before, self._described(later)))
+            yield change()
+
+    def _described(self, view: _View) -> np.ndarray:
+        return self._features(view.pixels, (CROP_PATCHES, CROP_PATCHES)).reshape(CROP_PATCHES, CROP_PATCHES, -1)
 
 
 def unexplained_levels(now: np.ndarray, before: np.ndarray) -> np.ndarray:
@@ -187,11 +230,12 @@ def unexplained_levels(now: np.ndarray, before: np.ndarray) -> np.ndarray:
     return np.maximum(outside(now, before), outside(before, now))
 
 
-def _suspects(step: _Step, around: Sequence[_Step]) -> Iterator[_Suspect]:
+def _suspects(step: _Step, around: Sequence[_Step], earlier: Sequence[tuple[int, np.ndarray]]) -> Iterator[_Suspect]:
     """Find the places of a step that have the most unexplained color, if their surroundings are calm and can be followed.
 
     Args:
         around: this step and those next to it.
+        earlier: the numbers and pixels of the frames for further views, the latest first.
     """
     size = np.array(step.unexplained.shape[::-1])
     remaining = step.levels.copy()
@@ -208,21 +252,25 @@ def _suspects(step: _Step, around: Sequence[_Step]) -> Iterator[_Suspect]:
         if not surroundings.any():
             return
         back = np.median(step.flow[surroundings], axis=0)
-        calm = 1.0 if _is_swap(region > 0, around) else _calm(region > 0, surroundings, around)
+        calm = 1.0 if _is_swap(region > 0, surroundings, around) else _calm(region > 0, surroundings, around)
         if calm < MIN_CALM or np.hypot(*back) >= MAX_SPEED:
             continue
         left, top, width, height = cv2.boundingRect(region)
         box = np.array([[left, top], [left + width, top + height]])
-        views = _view(step.before, box + back, size), _view(step.after, box, size)
-        yield _Suspect(step.frame, (box / size).ravel(), -back / size, peak, calm, *views)
+        suspect = _Suspect(step.frame, (box / size).ravel(), -back / size, peak, calm, [], [_view(step.after, box, size)])
+        suspect.before.extend(suspect.view_in(*frame, size) for frame in [(step.frame - 1, step.before), *earlier])
+        yield suspect
 
 
-def _is_swap(region: np.ndarray, around: Sequence[_Step]) -> bool:
-    """Tell whether a region changes in one step alone. The unrest of that step is then the rest of the object."""
+def _is_swap(region: np.ndarray, surroundings: np.ndarray, around: Sequence[_Step]) -> bool:
+    """Tell whether a region changes in one step alone. The unrest of that step is then the rest of the object.
+
+    A fast thing also crosses a place in one step, but it is in the surroundings just before or after.
+    """
     if len(around) < _NUM_KEPT_STEPS:
         return False
     before, now, after = (float(step.levels[region].max()) for step in around)
-    return now >= max(SWAP_LEVELS, SWAP_RATIO * max(before, after))
+    return now >= max(SWAP_LEVELS, SWAP_RATIO * max(before, after)) and _calm(region, surroundings, around[::2]) >= MIN_CALM
 
 
 def _calm(region: np.ndarray, surroundings: np.ndarray, around: Sequence[_Step]) -> float:

@@ -141,6 +141,15 @@ def test_a_black_frame_and_unrelated_frames_are_not_excused_as_cuts():
     assert (unrelated.inspection.unjudged, unrelated.faults) == (1, ["its steadiness could not be judged"])
 
 
+@pytest.mark.parametrize(("rate", "returns", "is_broken"), [(25, False, True), (4, True, True), (4, False, False)])
+def test_half_a_second_between_two_unrelated_pictures_is_no_broken_frame(rate: int, returns: bool, is_broken: bool):
+    frames = pan(16)
+    frames[7:9] = frames[7:9, ::-1]
+    if not returns:
+        frames[9:] = 255 - frames[9:, :, ::-1]
+    assert ("broken_frames" in kinds(frames, assumed_fps=rate, consistency=False)) == is_broken
+
+
 @pytest.mark.parametrize("frames", [pan(1), pan(2), np.full_like(pan(8), 128), pan(8)[:, :1, :1]], ids=["1", "2", "gray", "pixel"])
 def test_what_cannot_be_judged_is_not_called_steady(frames: np.ndarray):
     report = inspect(frames, fail_on_findings=True, consistency=False)

@@ -39,6 +39,8 @@ MIN_FREEZE = 4
 """Repetitions of a frame; conversions of the frame rate make fewer."""
 HELD_DURATION = 1.75
 """Times the usual duration, from which a frame stands for several. The rounded times of a GIF differ by up to 1.5."""
+LONG_STEP_SECONDS = 0.19
+"""Between frames, from which a near thing may pass the lens in one step. Frames are then only broken if the shot resumes."""
 COLORLESS_LOSS = 0.05
 """Of a video without color, which would otherwise gain by having no noise in it."""
 FIRST_FORMULA_FOR_FAST_MOTION = 3
@@ -107,6 +109,8 @@ class Inspector:
         self._previous: Changes | None = None
         self._transition_start: int | None = None
         self._is_at_cut = False
+        self._before_cut: Changes | None = None
+        self._returns: set[int] = set()  # cuts that bring back the picture before a burst of cuts
         self._num_repeats = 0  # in a row, up to this frame
         self._num_joined = 0  # frames that an encoder has left out, since they equal the one before them
 
@@ -161,7 +165,8 @@ class Inspector:
         if self._transition_start is None:
             self._shots.finish(self._frame)
         for frame, following in pairwise(self.cuts):
-            if following - frame <= MAX_BROKEN_FRAMES:
+            is_flash = self.times[frame + 1] - self.times[frame] < LONG_STEP_SECONDS
+            if following - frame <= MAX_BROKEN_FRAMES and (is_flash or following in self._returns):
                 self.faults.note("broken_frames", frame, 1)
         self._blanks.finish(self._frame, self.cuts)
         if self._consistency is not None and self._finds_morphing:
@@ -299,6 +304,10 @@ class Inspector:
             self._meter.add(changes)
         if is_cut:
             self._is_at_cut = True
+            if self._before_cut is None or self._frame - self.cuts[-1] > MAX_BROKEN_FRAMES:
+                self._before_cut = self._previous
+            elif detectors.keeps_layout(changes, self._before_cut):
+                self._returns.add(self._frame)
             self._drift.note_cut()
             self.cuts.append(self._frame)
             self._shots.cut(self._frame)

@@ -12,9 +12,14 @@ import skimage.data
 from tests.evaluation.metrics.test_letterbox import saved
 from tests.evaluation.test_findings import PHOTO, inspect, pan
 from vidgen.app.cli import main
+from vidgen.app.pages.findings import draw
 from vidgen.errors import PartialFailure
 from vidgen.evaluation import answer
+from vidgen.evaluation.decay import decay_finding
 from vidgen.evaluation.metrics.drift import DECAYED, Change, DriftMeter, Patches, ShotDrift, change_between
+from vidgen.evaluation.metrics.letterbox import Letterbox
+from vidgen.evaluation.report import Finding
+from vidgen.media.frames import open_source
 
 NUM_PATCHES = 40
 
@@ -141,3 +146,18 @@ def test_a_short_video_has_no_drift_and_passes_no_gate_on_it(real_weights) -> No
 
 def test_a_long_video_is_not_called_sound_without_saying_that_decay_was_not_checked() -> None:
     assert "nor was slow decay" in answer(inspect(pan(10), assumed_fps=2))[-1]
+
+
+def test_a_report_shows_the_last_frame_of_a_drift_once(tmp_path: Path) -> None:
+    video = saved(tmp_path / "a.mp4", pan(4), 1)
+    decay = decay_finding(
+        drifts_of([patches(), patches(), *[patches(shift=0.4)] * 2], rate=1)[0], range(5), Letterbox.none((176, 320))
+    )
+    slow = [decay.model_copy(update={"kind": kind, "crops": None}) for kind in ("color_drift", "blur_drift")]
+    report = inspect(video, consistency=False)
+
+    def titles(*findings: Finding) -> list[str]:
+        return [each["title"] for each in draw(report.model_copy(update={"findings": findings}), open_source(video))["worst"]]
+
+    assert titles(decay) == []
+    assert titles(decay, *slow) == ["color drift and growing blur"]

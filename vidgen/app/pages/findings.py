@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Iterable
 from fractions import Fraction
 from itertools import islice
 from typing import Any
@@ -38,7 +39,7 @@ def draw(report: Report, video: FrameSource) -> dict[str, Any]:
     step = float(video.frame_rate) / rate if provenance.fps and report.inspection else 1.0  # of the file, per measured frame
     num_frames = max(1, round(min(provenance.num_frames * step, 1e9)))
     duration = (report.inspection and report.inspection.duration) or num_frames / step / rate
-    shown = [(int(group[0].worst_frame * step), group[0]) for group in groups[:NUM_HEAT_MAPS]]
+    shown = [(int(alike[0].worst_frame * step), alike) for alike in _by_picture(group[0] for group in groups)[:NUM_HEAT_MAPS]]
     across = _middle_column(groups[0][0]) if groups else 0.5
     changes = [finding for finding in report.findings if finding.crops and finding.kind != DRIFT]
     decays = [finding for finding in report.findings if finding.kind == DRIFT]
@@ -75,13 +76,26 @@ def draw(report: Report, video: FrameSource) -> dict[str, Any]:
             for group in groups
         },
         "worst": [
-            {"frame": index, "title": finding.title, "uri": image_uri(with_heat(frames[index], finding))}
-            for index, finding in shown
+            {
+                "frame": index,
+                "title": " and ".join(each.title for each in alike),
+                "uri": image_uri(with_heat(frames[index], alike[0])),
+            }
+            for index, alike in shown
             if index in frames
         ],
         "across": across,
         "slice": image_uri(cv2.resize(np.stack(columns, axis=1), (SLICE_WIDTH, HEIGHT), interpolation=cv2.INTER_NEAREST)),
     }
+
+
+def _by_picture(findings: Iterable[Finding]) -> list[list[Finding]]:
+    """Group the findings that have the same worst frame and heat. A drift is left out, since it has frames of its own."""
+    pictures: dict[tuple[int | str, ...], list[Finding]] = {}
+    for finding in findings:
+        if finding.kind != DRIFT:
+            pictures.setdefault((finding.worst_frame, *finding.heat), []).append(finding)
+    return list(pictures.values())
 
 
 def with_heat(pixels: np.ndarray, finding: Finding) -> np.ndarray:

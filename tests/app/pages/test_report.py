@@ -496,3 +496,15 @@ def test_the_command_line_writes_the_page(tmp_path: Path, scored, capsys):
     assert json.loads(capsys.readouterr().out)["page"] == str(tmp_path / "page.html")
     assert main(["report", str(tmp_path / "absent.json"), "-o", str(tmp_path / "new.html")]) == 2
     assert "absent.json: not found" in capsys.readouterr().err
+
+
+def test_a_page_names_files_without_the_folders_of_the_user(tmp_path: Path) -> None:
+    videos = tmp_path / "secret project"
+    files = []
+    for name in ("one", "other"):
+        source = save(videos / f"{name}-source", pan(3))
+        files.append(measure(save(videos / name, pan(3)), source, tmp_path / "scores" / f"{name}.json", findings=False))
+    assert main(["report", *map(str, files), "-o", str(tmp_path / "page.html")]) == 0
+    page = (tmp_path / "page.html").read_text()
+    assert "other-source" in page
+    assert tmp_path.name not in page

@@ -9,6 +9,7 @@ import hashlib
 import json
 import logging
 import math
+import os
 import re
 import sys
 from collections.abc import Mapping, Sequence
@@ -26,7 +27,7 @@ from vidgen.errors import ConfigError, InputError, printable
 from vidgen.evaluation.compare import compare_reports, distance_from_best, is_contest
 from vidgen.evaluation.metrics.score import METRICS, RENAMED, Score, base_of
 from vidgen.evaluation.ranking import formula_conflict, rate_remark
-from vidgen.evaluation.report import INSPECTED_SCORES, MOTION, STEADINESS, Difference, MetricValue, Provenance, Report
+from vidgen.evaluation.report import INSPECTED_SCORES, MOTION, ROLES, STEADINESS, Difference, MetricValue, Provenance, Report
 from vidgen.evaluation.sentences import answer, remedy
 from vidgen.media import images, paths
 from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, ImageSource, open_source
@@ -126,11 +127,23 @@ def write_report(
             version=vidgen.__version__,
             measured=measured and {**measured.values(), **visuals},
             trainings=trainings,
-            notes=notes,
+            notes=[_without_folders(note, scored) for note in notes],
             payload=payload,
         )
         durable.write_text(out, page)
         return [*notes, *(note for run in trainings for note in run["notes"])]
+
+
+def _without_folders(text: str, scored: Sequence[ScoredVideo]) -> str:
+    """Name files without their folders, which tell of the user and the project to everyone who is sent the page."""
+    files = [item.provenance.path(role) for item in scored for role in ROLES]
+    files += [used.path for item in scored for used in item.provenance.weights.values()]
+    files += [item.provenance.segmenter.name for item in scored if item.provenance.segmenter]
+    files += [str(item.file) for item in scored if item.file]
+    folders = {Path(file.removeprefix("@")).parent for file in files if file}
+    for folder in sorted((paths.display(each) for each in folders if each.is_absolute() and each.name), key=len, reverse=True):
+        text = text.replace(folder + os.sep, "").replace(folder, "FOLDER")
+    return text
 
 
 def _title(runs: Sequence[Path], scored: Sequence[ScoredVideo]) -> str:
@@ -195,18 +208,19 @@ class _Measured:
             "ranking": self._ranking() if len(self.scored) > 1 and not self.differences else [],
             "rank_by": self.rank_by,
             "rank_about": METRICS[base_of(self.rank_by)].about if base_of(self.rank_by) in METRICS else "",
-            "differences": self.differences,
+            "differences": [_without_folders(text, self.scored) for text in self.differences],
             "rows": [self._row(key) for key in keys],
             "comparisons": [
                 {"first": item.name, "second": name, "entries": entries}
                 for item in self.scored
                 for name, entries in item.report.comparisons.items()
             ],
-            "provenance": [
-                (item.name, _flat(item.provenance.model_dump() | {"scores read from": item.file and paths.display(item.file)}))
-                for item in self.scored
-            ],
+            "provenance": [(item.name, self._provenance(item)) for item in self.scored],
         }
+
+    def _provenance(self, item: ScoredVideo) -> list[tuple[str, str]]:
+        lines = _flat(item.provenance.model_dump() | {"scores read from": item.file and paths.display(item.file)})
+        return [(name, _without_folders(text, self.scored)) for name, text in lines]
 
     def _card(self, item: ScoredVideo) -> dict[str, Any]:
         lines = answer(item.report) or ["Only scores were measured; faults were not looked for."]
@@ -439,7 +453,9 @@ def _differences(scored: Sequence[ScoredVideo]) -> list[str]:
     words = []
     for key in _CONDITIONS:
         values = [getattr(item.provenance, key) for item in scored]
-        texts = dict.fromkeys("none" if value is None else json.dumps(value).strip('"') for value in values)
+        texts = dict.fromkeys(
+            "none" if value is None else value if isinstance(value, str) else json.dumps(value) for value in values
+        )
         digests = {item.provenance.content_sha256.get(key) for item in scored}
         if len(digests) > 1 or (None in digests and len(texts) > 1):
             words.append(f"{key.replace('_', ' ')}: {' / '.join(texts)}{' with another content' if len(texts) == 1 else ''}")

@@ -135,3 +135,20 @@ def test_two_copies_of_a_sequence_are_not_interleaved() -> None:
     with pytest.raises(InputError, match="holds its frames twice") as caught:
         open_source("footage")
     assert open_source(shlex.split(caught.value.hint)[-1]).count() == 3
+
+
+@pytest.mark.parametrize("endings", [("_left", "_right"), ("", "_denoised")])
+def test_two_sequences_that_differ_after_their_numbers_are_not_interleaved(endings: tuple[str, str]) -> None:
+    for index, frame in enumerate(smooth_frames(3, 16, 16)):
+        for ending in endings:
+            images.write_png(Path(f"footage/{index:04}{ending}.png"), frame)
+    with pytest.raises(InputError, match="holds its frames twice") as caught:
+        open_source("footage")
+    assert [open_source(choice).count() for choice in shlex.split(caught.value.hint)[-3::2]] == [3, 3]
+
+
+def test_numbered_shots_in_one_folder_follow_each_other() -> None:
+    names = [f"{shot}_{index:04}.png" for shot in "ab" for index in range(3)]
+    for name, frame in zip(names, smooth_frames(6, 16, 16), strict=True):
+        images.write_png(Path("footage", name), frame)
+    assert [file.name for file in open_source("footage").paths] == names

@@ -9,6 +9,7 @@ Side files are left out: thumbnails, covers, a camera's proxies, and what vidgen
 
 from __future__ import annotations
 
+import glob
 import logging
 import re
 from collections.abc import Iterable, Sequence
@@ -24,6 +25,7 @@ from vidgen.system.platforms import quoted
 
 _THUMBNAIL_FOLDER = re.compile(r"_?(thumbs?|thumbnails?|thmbnl)", re.IGNORECASE)
 _KEPT_BESIDE_CLIP = re.compile(r"(?P<stem>.+)\.((?P<kind>labels|instances|confidence)\.mkv|paint)", re.DOTALL)
+_UP_TO_LAST_DIGIT = re.compile(r".*\d")
 _PROXY_SUFFIX = ".lrv"
 _WORDS_AT_END = re.compile(r"([ ._-]([^\W\d_]+|mp4))+$")
 """What the name of a thumbnail adds to that of its video, as in `take1-poster.jpg` and `take1.mp4.jpg`."""
@@ -122,22 +124,25 @@ def _media_in(folder: Path, entries: Sequence[Path]) -> Media:
     return media
 
 
-def check_one_format(frames: Sequence[Path]) -> None:
-    """Check that some frames are not two copies of a sequence, such as a render and its proxy, which would be interleaved.
+def check_one_sequence(frames: Sequence[Path]) -> None:
+    """Check that some frames are not two sequences that would alternate, such as a render and its proxy, or two eyes.
 
     Raises:
-        InputError: most of them have a twin in another format.
+        InputError: many of them have a twin whose name differs only after its number, and always in the same way.
     """
-    if len({file.suffix for file in frames}) < 2:
-        return
-    twins = [pair for pair in pairwise(frames) if pair[0].with_suffix("") == pair[1].with_suffix("") and _is_numbered(pair[0])]
-    if len(twins) > max(1, len(frames) / 4):
-        first, second = twins[0]
-        choices = " or ".join(paths.display(quoted(paths.glob_in(first.parent, f"*{file.suffix}"))) for file in twins[0])
-        raise InputError(
-            f"{paths.display(first.parent)}: holds its frames twice, as in {paths.display(f'{first.name} and {second.name}')}",
-            hint=f"choose one sequence, as in {choices}",
-        )
+    numbered = [(file, match.end()) for file in frames if (match := _UP_TO_LAST_DIGIT.match(file.stem))]
+    twins: dict[tuple[str, str], list[str]] = {}
+    for (first, length), (second, other_length) in pairwise(numbered):
+        if first.name != second.name and first.name[:length] == second.name[:other_length]:
+            twins.setdefault((first.name[length:], second.name[length:]), []).append(f"{first.name} and {second.name}")
+    for endings, found in twins.items():
+        if len(found) > max(1, len(frames) / 4):
+            start = "*[0-9]" if endings[0].endswith(endings[1]) or endings[1].endswith(endings[0]) else "*"
+            choices = (quoted(paths.glob_in(frames[0].parent, start + glob.escape(ending))) for ending in endings)
+            raise InputError(
+                f"{paths.display(frames[0].parent)}: holds its frames twice, as in {paths.display(found[0])}",
+                hint=f"choose one sequence, as in {paths.display(' or '.join(choices))}",
+            )
 
 
 def clips_in(folder: Path, *, nested: bool = True) -> list[Path]:

@@ -123,7 +123,7 @@ def open_source(
         files = [path]
     if files is not None:
         files = masks_beside.of_kind(files, kind)
-        folders.check_one_format(files)
+        folders.check_one_sequence(files)
         return ImageSource(paths.display(location), files, kind, cut, frame_rate)
     if not os.path.lexists(path) and paths.is_glob(location):
         path = _single_match(location)

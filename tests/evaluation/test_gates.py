@@ -16,6 +16,7 @@ from vidgen.errors import InputError, PartialFailure, VidgenError
 from vidgen.evaluation import evaluate, rank_videos, read_reports
 from vidgen.media.color import Color
 from vidgen.media.frames import open_sink
+from vidgen.media.images import write_png
 from vidgen.models.weights import hub, lite0
 
 
@@ -108,3 +109,17 @@ def test_the_psnr_counts_errors_that_8_bits_would_hide(
     report = evaluate(tmp_path / "output", target=tmp_path / "target", metrics=["psnr"], kind="pictures", cache=None)
     assert report.metrics["psnr"].value == pytest.approx(decibels, abs=0.3)
     assert not any("itself" in remark for remark in report.verdict.remarks)
+
+
+def test_every_named_video_of_maps_must_pass_a_gate_that_can_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    save(Path("footage"), [pan(1)[0]] * 4)
+    for index in range(4):
+        mask = np.zeros(pan(1)[0].shape[:2], np.uint8)
+        mask[8:24, 8:24] = 1
+        write_png(Path(f"steady/{index}.png"), mask)
+        write_png(Path(f"blinking/{index}.png"), mask * (index % 2))
+    line = ["evaluate", "--kind", "labels", "--source", "footage", "--fail-if", "tc<0.9", "steady"]
+    assert main([*line, "--compare", "baseline=blinking"]) == 0
+    assert main([*line, "blinking"]) == 4
+    assert main([*line, "--fail-on-melting"]) == 2

@@ -78,7 +78,7 @@ _OPTIONS_OF_MAPS = (
         "csv",
         "per_frame",
     ),
-    *("fail_if", "fail_on_findings", "strict", "device", "threads", "no_cache", "list_metrics", "schema_"),
+    *("fail_if", "fail_on_findings", "fail_on_melting", "strict", "device", "threads", "no_cache", "list_metrics", "schema_"),
 )
 _OPTIONS_OF_SCORES = ("clips", "compare", "rank_by", "open", "table", "csv", "paper", "strict", "overwrite", "threads", "strides")
 """Those that stored scores take; `for_terminal` sets the last."""
@@ -333,15 +333,21 @@ class Evaluate(MapInputs, KindTask):
         return short_names(list(map(Path, self.clips))) if len(self.clips) > 1 else [Path(self.clip).stem]
 
     def _measure_maps(self) -> Report:
-        """Further clips are other maps of the same footage."""
+        """Further clips are other maps of the same footage. Unlike those of `compare`, they must pass the gates too."""
         from vidgen.evaluation.map_scores.measuring import evaluate_maps
         from vidgen.models.runtime import limit_threads
 
         limit_threads(self.threads)
         others = {**dict(zip(self._names()[1:], self.clips[1:], strict=True)), **self._others()}
         shared = ("kind", "source", "target", "metrics", "flow", "flow_weights", "fast", "fail_if", "fail_on_findings")
-        options = {option: getattr(self, option) for option in (*shared, *MapInputs.model_fields)}
-        return evaluate_maps(self.clip, compare=others, labels=self.label_encoding, **options)
+        options = {option: getattr(self, option) for option in (*shared, "fail_on_melting", *MapInputs.model_fields)}
+        report = evaluate_maps(self.clip, compare=others, labels=self.label_encoding, **options)
+        for name in self._names()[1:]:
+            further = report.compared[name]
+            faults = [*report.faults, *(f"{printable(name)}: {fault}" for fault in further.faults)]
+            unchecked = [*report.unchecked, *(f"{printable(name)}: {gap}" for gap in further.unchecked)]
+            report = report.compared_with(report.compared, faults=faults, unchecked=unchecked)
+        return report
 
     def _ranks(self) -> bool:
         """Whether there are several videos, which are not measured together against a reference set or styles."""

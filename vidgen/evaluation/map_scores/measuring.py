@@ -121,20 +121,24 @@ def evaluate_maps(maps: Any, *, compare: Mapping[str, Any] | None = None, **opti
     report, *others = (
         _report(where, {name: _measure(clip, engine) for name, clip in clips.items()}, settings, engine) for where, clips in opened
     )
+    report, *others = (_gated(each, gates, settings) for each in (report, *others))
     compared = dict(zip(compare or {}, others, strict=True))
+    return report.compared_with(
+        compared,
+        comparisons={name: _differences(report, other) for name, other in compared.items()},
+        ranking=rank({name_of(maps): report, **compared}) if compared else None,
+    )
+
+
+def _gated(report: Report, gates: Sequence[Gate], settings: MapOptions) -> Report:
     missed = {gate: reason for gate in gates if (reason := gate.fault(report.metrics))}
     faults = list(missed.values())
     if gates or settings.fail_on_findings:  # frozen maps pass any gate on steadiness
         faults += report.reasons
     if settings.fail_on_findings and report.findings:
         faults.append(f"found {report.list_findings()}")
-    return report.compared_with(
-        compared,
-        faults=faults,
-        unchecked=[reason for gate, reason in missed.items() if gate.is_undecided(report.metrics)],
-        comparisons={name: _differences(report, other) for name, other in compared.items()},
-        ranking=rank({name_of(maps): report, **compared}) if compared else None,
-    )
+    unchecked = [reason for gate, reason in missed.items() if gate.is_undecided(report.metrics)]
+    return report.model_copy(update={"faults": faults, "unchecked": unchecked})
 
 
 def _differences(report: Report, other: Report) -> dict[str, Difference]:

@@ -84,6 +84,7 @@ class MapOptions:
         assumed_fps: the frame rate of maps and footage that state none.
         value_range: the values of black and white of footage in floats.
         fail_if, fail_on_findings: as in `vidgen.evaluate`.
+        fail_on_melting: is refused, since a gate whose check cannot run must not pass.
     """
 
     kind: MapKind
@@ -104,6 +105,13 @@ class MapOptions:
     value_range: ValueRange | None = None
     fail_if: Sequence[str] = ()
     fail_on_findings: bool = False
+    fail_on_melting: bool = False
+
+    def __post_init__(self) -> None:
+        if self.fail_on_melting:
+            raise ConfigError(
+                "`fail_on_melting`: checks the objects of pictures, but these are maps", hint="use `fail_on_findings`"
+            )
 
     def chosen_metrics(self) -> list[str]:
         """List the scores to measure.

@@ -292,3 +292,25 @@ def test_overwriting_starts_a_run_again_but_keeps_the_weights_that_it_starts_fro
         functions.train_flow(tmp_path, overwrite=True, init=weights, **TINY)
     functions.train_flow(tmp_path, overwrite=True, **TINY | {"learning_rate": 0.1})
     assert weights.read_bytes() != earlier
+
+
+@pytest.mark.long
+def test_an_overwritten_run_stays_until_its_replacement_is_complete(tmp_path, monkeypatch):
+    run = tmp_path / "run"
+    weights = Path(functions.train_flow(run, **TINY)["weights"])
+    earlier = weights.read_bytes()
+    with pytest.raises(InputError):
+        functions.train_flow(run, overwrite=True, video=tmp_path / "absent.mp4", **TINY)
+    assert weights.read_bytes() == earlier
+
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    with monkeypatch.context() as patch:
+        patch.setattr("flow.train.messages.info", interrupt)  # it follows a checkpoint
+        with pytest.raises(KeyboardInterrupt):
+            functions.train_flow(run, overwrite=True, **TINY | {"learning_rate": 0.1})
+    assert (run / ".replaced" / weights.name).read_bytes() == earlier
+    functions.train_flow(run, **TINY | {"learning_rate": 0.1})
+    assert weights.read_bytes() != earlier
+    assert not (run / ".replaced").exists()

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator
-from contextlib import AbstractContextManager, ExitStack
+from collections.abc import Iterator, Sequence
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Literal
 
@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
 Kind = Literal["flow", "picture"]
 
+_REPLACED = ".replaced"
 _FIRST_STREET_FRAME, _PAIRS_PER_STREET = 30, 3
 _FLOW_SUFFIXES = (".flo", ".pfm")
 
@@ -332,13 +333,13 @@ class Train(Task):
         def follow(steps: range) -> Iterator[int]:
             return progress.follow(steps, f"training flow in {printable(self.out)}", len(steps))
 
-        check_folder(self.out)
-        with durable.held_folder(self.out, LOCK):
+        if not (self.out / _REPLACED).is_dir():
+            check_folder(self.out)
+        files = [self.out / name for name in (WEIGHTS, LOG, CHECKPOINT)]
+        with durable.held_folder(self.out, LOCK), _keeping_earlier_run(files):
             if self.overwrite:
-                earlier = [self.out / name for name in (WEIGHTS, LOG, CHECKPOINT)]  # the last one marks the folder as a run
-                durable.check_places(list(map(durable.Output, earlier)), inputs=filter(None, [self.init]), overwrite=True)
-                for file in filter(Path.exists, earlier):
-                    durable.operations.remove(file)
+                durable.check_places(list(map(durable.Output, files)), inputs=filter(None, [self.init]), overwrite=True)
+                _set_aside(files)
             options = {"evaluate": endpoint_errors, "initial": self.init, "device": device, "follow": follow}
             weights = self._train(config, options)
         return {"weights": str(weights), "settings": asdict(config)}
@@ -359,3 +360,40 @@ class Train(Task):
             return train_supervised(self.out, config, textures=worn, known_pairs=made, **options)
         clip = torch.stack([torch.from_numpy(frame.pixels).permute(2, 0, 1) for frame in open_source(self.video)])
         return fine_tune(self.out, config, clip, **options)
+
+
+@contextmanager
+def _keeping_earlier_run(files: Sequence[Path]) -> Iterator[None]:
+    """Let a run that was set aside wait until its replacement is complete, and bring it back if that has saved nothing.
+
+    Args:
+        files: those of a run; the last one is its checkpoint.
+    """
+    aside = files[-1].with_name(_REPLACED)
+
+    def restore() -> None:
+        if not (files[-1].exists() and (aside / files[-1].name).exists()):
+            for file in files:
+                if (aside / file.name).exists():
+                    durable.operations.replace(aside / file.name, file)
+            durable.remove_if_empty(aside)
+
+    restore()  # after a kill
+    try:
+        yield
+    except BaseException:
+        restore()
+        raise
+    durable.operations.remove(aside)
+
+
+def _set_aside(files: Sequence[Path]) -> None:
+    """Move a run out of the way. If a complete one waits there already, this one is its unfinished replacement."""
+    aside = files[-1].with_name(_REPLACED)
+    is_taken = aside.exists()
+    durable.operations.make_folder(aside)
+    for file in filter(Path.exists, files):
+        if is_taken:
+            durable.operations.remove(file)
+        else:
+            durable.operations.replace(file, aside / file.name)

@@ -1,4 +1,4 @@
-"""The folder in which a look is learned. It outlasts an interruption, so that the same command continues."""
+"""The folder in which a look is learned. It outlasts an interruption and a full disk, so that the same command continues."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from vidgen.editing.stylization.keyframes import Keys
-from vidgen.errors import Terminated
+from vidgen.errors import OutputError, Terminated
 from vidgen.media.frames import FrameSource
 from vidgen.media.places import look_path
 from vidgen.system import durable
@@ -22,7 +22,7 @@ def unfinished_path(out: str | Path) -> Path:
 
 @contextmanager
 def training_folder(out: str | Path, source: FrameSource, keys: Keys, *settings: object) -> Iterator[Path]:
-    """Give a folder that only a training with the same frames and settings finds again; it stays if the block is interrupted."""
+    """Give a folder that only a training with the same frames and settings finds again; it stays if the work is cut short."""
     digest = hashlib.sha256(repr((source.count(), list(keys), settings)).encode())
     for index, key in keys.items():
         digest.update(key.tobytes() + source.read(index, index + 1)[0].pixels.tobytes())
@@ -30,14 +30,19 @@ def training_folder(out: str | Path, source: FrameSource, keys: Keys, *settings:
     try:
         yield folder
     except (KeyboardInterrupt, Terminated) as error:  # their own hint names the hidden run
-        if any(folder.glob("**/checkpoints/step-*")):
+        if _has_checkpoint(folder):
             raise type(error)("the training is kept; run the same command to continue it") from None
         _discard(folder)
         raise type(error)("nothing was written") from None
-    except Exception:
-        _discard(folder)
+    except Exception as error:
+        if not (isinstance(error, OutputError | MemoryError) and _has_checkpoint(folder)):  # these causes may pass
+            _discard(folder)
         raise
     durable.operations.remove(folder.parent)
+
+
+def _has_checkpoint(folder: Path) -> bool:
+    return any(folder.glob("**/checkpoints/step-*"))
 
 
 def _discard(folder: Path) -> None:

@@ -268,8 +268,11 @@ def test_a_map_of_distances_is_turned_around(nearest, of_sky):
     assert top == 0 < middle < 0.5 < bottom
 
 
-def test_without_any_network_the_photo_moves_in_one_piece(caplog):
-    animation = vidgen.animate(PHOTO, num_frames=8)
+def test_without_any_network_a_photo_is_refused_unless_the_camera_is_to_move(caplog):
+    with pytest.raises(InputError, match="cannot look for sky and water") as caught:
+        vidgen.animate(PHOTO, num_frames=8)
+    assert "`camera` push" in caught.value.hint
+    animation = vidgen.animate(PHOTO, num_frames=8, steering=vidgen.Steering(camera="push"))
     frames = list(animation.frames)
     assert animation.motion.description == "the camera pushes in"
     assert "only the camera moves" in caplog.text
@@ -277,7 +280,9 @@ def test_without_any_network_the_photo_moves_in_one_piece(caplog):
 
 
 def test_a_black_photo_is_said_to_show_no_motion(caplog):
-    assert vidgen.animate(np.zeros_like(PHOTO)).motion.description == "the camera pushes in"
+    assert (
+        vidgen.animate(np.zeros_like(PHOTO), steering=vidgen.Steering(camera="push")).motion.description == "the camera pushes in"
+    )
     assert "is a single flat color" in caplog.text
 
 

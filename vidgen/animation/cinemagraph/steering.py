@@ -160,6 +160,8 @@ def steered_motion(
             raise
         if steering.camera == "drive":
             raise NothingFoundError(str(error), hint="let the camera push in instead") from error
+        if isinstance(error.__cause__, OfflineError) and steering.camera == "auto" and not (steering.needs_camera or may_stand):
+            raise NothingFoundError(str(error), hint=f"move only the camera, with `camera` push; or {error.hint}") from error
         log.warning("%s; only the %s moves", error, "weather" if may_stand else "camera")
         regions = np.zeros(photo.size, np.uint8)
         is_recognized = False

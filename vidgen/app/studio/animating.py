@@ -17,6 +17,7 @@ import numpy as np
 from fastapi import FastAPI, Query
 from fastapi.responses import Response
 
+from vidgen.animation.cinemagraph.camera_choice import CameraChoice
 from vidgen.animation.cinemagraph.contents import PhotoContents
 from vidgen.animation.cinemagraph.framing import Framing, frame_around, largest_crop
 from vidgen.animation.cinemagraph.motion import PhotoMotion
@@ -187,7 +188,7 @@ class _Plan:
             mask, depth = self._mask(), self._depth_file(Path(folder, "depth.png"))
             pointers = loop.pointers if mask is None else ()
             steering = Steering(
-                mask=mask, arrows=self._arrows(), pointers=pointers, camera=loop.camera, depth=depth, strengths=loop.factors
+                mask=mask, arrows=self._arrows(), pointers=pointers, camera=self._camera(), depth=depth, strengths=loop.factors
             )
             return steered_motion(
                 photo.original, photo.small, steering, loop.strength, photo.contents, may_stand=bool(loop.weather)
@@ -262,7 +263,8 @@ class _Plan:
                 options.append(("depth", depth))
             options += [("arrow", "{},{}:{},{}".format(*map(decimal, arrow))) for arrow in self._arrows()]
             options += [("motion-of", f"{name}:{decimal(factor)}") for name, factor in loop.factors.items()]
-            changed = {"camera": loop.camera != "auto" and loop.camera, "strength": loop.strength != 1 and decimal(loop.strength)}
+            camera = self._camera()
+            changed = {"camera": camera != "auto" and camera, "strength": loop.strength != 1 and decimal(loop.strength)}
         else:
             options.append(("like", self.project.file(loop.like)))
         changed |= {"num-frames": loop.num_frames != NUM_FRAMES and loop.num_frames, "aspect": loop.aspect, "weather": loop.weather}
@@ -277,6 +279,12 @@ class _Plan:
     def _moves_camera(self) -> bool:
         """Whether the user has asked for that, by choosing a move or by painting depth."""
         return self.loop.camera != "none" and (self.loop.camera != "auto" or self.project.painted_path(0, "depth").is_file())
+
+    def _camera(self) -> CameraChoice:
+        """The chosen move. If nothing could be looked for, the page says so, and offers a push until the user steers."""
+        loop = self.loop
+        is_steered = loop.camera != "auto" or self._moves_camera or loop.weather or loop.pointers or self._arrows()
+        return loop.camera if is_steered or self.note() is None else "push"
 
     def _mask(self) -> np.ndarray | None:
         """What is found and pointed at, without what is switched off, corrected by the brushes; in colors, at the photo's size."""

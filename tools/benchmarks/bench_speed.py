@@ -76,7 +76,11 @@ FEATURES = {
     "report": Feature("report {clip} -o out.html", floor="{clip} --flow --no-write"),
     "deflicker": Feature("deflicker {clip} -o out.mp4", floor="{clip} --flow"),
     "label": Feature("label {clip} --click thing:{middle} -o out.mkv", floor="{clip}"),
-    "remove": Feature("edit {clip} {masks} -o out.mp4", "vidgen.edit('{clip}', out, labels='{masks}')", floor="{clip} --flow"),
+    "remove": Feature(
+        "edit {clip} {masks} --remove 'id 1' -o out.mp4",
+        "vidgen.edit('{clip}', out, labels='{masks}', remove=['id 1'])",
+        floor="{clip} --flow",
+    ),
     "keyframes": Feature("keyframes {clip} {key} -o out.mp4", floor="{clip} --flow"),
     "train": Feature("train {clip} --upscale 2 --steps 60 -o run", floor="{clip} --no-write"),
     "upscale": Feature(
@@ -178,7 +182,7 @@ def measure(feature: Feature, inputs: dict[str, Any], before: Path, scratch: Pat
     """Return the cells of a row. A run to warm up compiles the modules and the loops that the command needs."""
 
     def words(line: str) -> list[str]:
-        return [word.format_map(inputs) for word in line.split()]
+        return [word.format_map(inputs) for word in shlex.split(line)]
 
     command = ["-m", "vidgen", *words(feature.command)]
     with ThreadPoolExecutor() as pool:

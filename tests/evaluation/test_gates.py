@@ -14,6 +14,7 @@ from tests.evaluation.test_measure import pan, save
 from vidgen.app.cli import main
 from vidgen.errors import InputError, PartialFailure, VidgenError
 from vidgen.evaluation import evaluate, rank_videos, read_reports
+from vidgen.evaluation.inputs import Inputs
 from vidgen.media.color import Color
 from vidgen.media.frames import open_sink
 from vidgen.media.images import write_png
@@ -123,3 +124,9 @@ def test_every_named_video_of_maps_must_pass_a_gate_that_can_run(tmp_path: Path,
     assert main([*line, "--compare", "baseline=blinking"]) == 0
     assert main([*line, "blinking"]) == 4
     assert main([*line, "--fail-on-melting"]) == 2
+
+
+def test_files_of_unequal_lengths_are_refused_before_any_frame_is_read(tmp_path: Path) -> None:
+    places = {"output": save(tmp_path / "result", pan(4)), "target": save(tmp_path / "target", pan(3))}
+    with pytest.raises(InputError, match=r"\(the target\) ends after 3 frames"):
+        Inputs(places, fps=None, height=None)

@@ -115,8 +115,10 @@ class Inputs:
         if fps is None:
             _check_frame_rates(self._streams)
             folders = [stream for stream in self._streams.values() if isinstance(stream, ImageSource)]
-            if len({folder.count() for folder in folders}) == 1:  # inputs of different lengths are found when one ends
+            if len({folder.count() for folder in folders}) == 1:
                 check_numbers(folders)
+            if len(places) > 1 and not (allow_trim or allow_truncated):
+                self._check_counts()
 
     @property
     def frame_rate(self) -> float | None:
@@ -238,18 +240,25 @@ class Inputs:
             return _classes(stream, self._table)
         return pixels_of(stream)
 
+    def _check_counts(self) -> None:
+        """Compare the lengths of files before any is measured. Those of streams are known only when one ends."""
+        counts = {name: stream.count() for name, stream in self._streams.items() if isinstance(stream, VideoSource | ImageSource)}
+        if len(set(counts.values())) > 1:
+            longest, fewest = max(counts, key=counts.__getitem__), min(counts.values())
+            raise self._unequal_lengths([name for name, count in counts.items() if count == fewest], longest, fewest)
+
     def _check_ends(self, ended: Sequence[str]) -> None:
         if self.num_frames == 0:
             raise InputError(f"{self._names[ended[0]]}: has no frames")
         if len(ended) < len(self._streams) and not self._allow_trim:
-            longer = next(name for name in self._streams if name not in ended)
-            raise InputError(
-                f"{self._names[ended[0]]} (the {ended[0]}) ends after {self.num_frames} frames, but {self._names[longer]} does not",
-                hint=self._hint_on_lengths(ended),
-            )
+            raise self._unequal_lengths(ended, next(name for name in self._streams if name not in ended), self.num_frames)
 
-    def _hint_on_lengths(self, ended: Sequence[str]) -> str:
-        if self.num_frames == 1 and "output" not in ended:
+    def _unequal_lengths(self, ended: Sequence[str], longer: str, num_frames: int) -> InputError:
+        found = f"{self._names[ended[0]]} (the {ended[0]}) ends after {num_frames} frames, but {self._names[longer]} does not"
+        return InputError(found, hint=self._hint_on_lengths(ended, num_frames))
+
+    def _hint_on_lengths(self, ended: Sequence[str], num_frames: int) -> str:
+        if num_frames == 1 and "output" not in ended:
             return "leave the image out: the video alone is enough to check that it is steady"
         for stream in self._streams.values():
             if self._fps is None and isinstance(stream, FrameSource) and stream.has_variable_rate():

@@ -43,7 +43,7 @@ from vidgen.training.survey.scenes import is_mostly_blank
 _SIDE, _COARSE_SIDES = 256, (128, 64)
 """The longer side at which outlines are compared, and those at which roughly drawn ones still fit."""
 _NUM_PROBES, _LEAST_PROBES = 8, 3
-_CERTAIN, _RELATED = 8.0, 3.0
+_CERTAIN, _RELATED = 8.0, 2.5
 """In standard deviations of chance: the fit that the best of many offsets or shifts needs, and the one that maps need in place."""
 _PEAK_PIXELS, _PEAK_GAIN = 2, 1.5
 """A distinct best fit is so many times as good as any that is farther from it than so many compared pixels."""

@@ -460,11 +460,13 @@ def _reference(
 
 
 def _to_onnx(step: _Step, plan: _Plan, facts: Facts) -> Any:
+    from onnxscript import optimizer
+
     arguments = _arguments(plan, _trace_sizes(facts)[0])
     with warnings.catch_warnings(), contextlib.redirect_stdout(io.StringIO()):
         warnings.simplefilter("ignore")
         try:
-            return torch.onnx.export(
+            program: Any = torch.onnx.export(
                 step,
                 arguments,
                 dynamo=True,
@@ -473,11 +475,15 @@ def _to_onnx(step: _Step, plan: _Plan, facts: Facts) -> Any:
                 dynamic_shapes=plan.dynamic_shapes(),
                 input_names=[port.name for port in plan.ports],
                 output_names=plan.output_names,
-                optimize=facts.only_size is None,  # for street-hd, the optimizer takes minutes, and loses a constant
+                optimize=False,  # its rewrite rules take quadratic time, and every engine has rules of its own
                 verbose=False,
             )
         except Exception as error:  # the exporter wraps any error of the translator's code
             raise ConfigError(f"{facts.kind}: cannot be exported to ONNX: {describe_failure(error)}") from error
+        if facts.only_size is None:  # folding loses a constant of street-hd
+            optimizer.fold_constants(program.model, onnx_shape_inference=True)
+            optimizer.remove_unused_nodes(program.model)
+    return program
 
 
 def drop_stack_traces(program: Any) -> None:

@@ -226,7 +226,7 @@ def coordinates(x: Tensor, place: Tensor | None = None) -> Tensor:
     height, width = x.shape[-2:]
     across = _evenly_spaced(width, x).expand(height, width)
     down = _evenly_spaced(height, x)[:, None].expand(height, width)
-    positions = torch.stack([across, down]).expand(len(x), -1, -1, -1)
+    positions = torch.stack([across, down])[None].expand(len(x), -1, -1, -1)
     if place is None:
         return positions
     start, stop = place.to(x.dtype)[:, :, None, None].chunk(2, dim=1)

@@ -26,7 +26,8 @@ def tiled_noise(tile: Tensor, like: Tensor, shift: NoiseShift) -> Tensor:
         (torch.arange(length, device=tile.device) + (NOISE_SIDE - offset % NOISE_SIDE)) % NOISE_SIDE
         for length, offset in zip(like.shape[-2:], shift, strict=True)
     )
-    return tile.index_select(1, rows).index_select(2, columns).to(like.dtype).expand(len(like), -1, -1, -1)
+    # OpenVINO drops an `expand` that only adds an axis.
+    return tile[None].index_select(2, rows).index_select(3, columns).to(like.dtype).expand(len(like), -1, -1, -1)
 
 
 def warped_noise(tile: Tensor, flow: Tensor, shift: NoiseShift) -> Tensor:
@@ -45,5 +46,5 @@ def _noise_at(tile: Tensor, places: Tensor) -> Tensor:
     whole = places.floor()
     beyond = (places - whole).mul_(4).sub_(1.5).clamp_(0, 1)
     places = whole.sub_((whole / NOISE_SIDE).floor_(), alpha=NOISE_SIDE).add_(beyond)
-    wrapped = tile.repeat(1, 2, 2)[:, : NOISE_SIDE + 1, : NOISE_SIDE + 1].expand(len(places), -1, -1, -1)
+    wrapped = tile.repeat(1, 2, 2)[None, :, : NOISE_SIDE + 1, : NOISE_SIDE + 1].expand(len(places), -1, -1, -1)
     return sample(wrapped, bounded(places.mul_(2 / NOISE_SIDE).sub_(1)).permute(0, 2, 3, 1), "bilinear")

@@ -107,13 +107,14 @@ def _latex(comparison: ModelComparison) -> str:
         r"\centering\small",
         rf"\caption{{{escaped(_caption(comparison))}}}",
         r"\smallskip",
+        r"\resizebox{\ifdim\width>\linewidth\linewidth\else\width\fi}{!}{%",
         rf"\begin{{tabular}}{{l{'r' * (len(heading) - 1)}}}",
         r"\toprule",
         line(heading),
         r"\midrule",
         *map(line, rows),
         r"\bottomrule",
-        r"\end{tabular}",
+        r"\end{tabular}}",
         r"\end{table*}",
     ]
     return "\n".join([*lines, ""])

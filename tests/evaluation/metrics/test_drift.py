@@ -159,5 +159,5 @@ def test_a_report_shows_the_last_frame_of_a_drift_once(tmp_path: Path) -> None:
     def titles(*findings: Finding) -> list[str]:
         return [each["title"] for each in draw(report.model_copy(update={"findings": findings}), open_source(video))["worst"]]
 
-    assert titles(decay) == []
-    assert titles(decay, *slow) == ["color drift and growing blur"]
+    assert titles(decay, *slow) == []
+    assert titles(*slow) == ["color drift and growing blur"]

@@ -39,10 +39,11 @@ def draw(report: Report, video: FrameSource) -> dict[str, Any]:
     step = float(video.frame_rate) / rate if provenance.fps and report.inspection else 1.0  # of the file, per measured frame
     num_frames = max(1, round(min(provenance.num_frames * step, 1e9)))
     duration = (report.inspection and report.inspection.duration) or num_frames / step / rate
-    shown = [(int(alike[0].worst_frame * step), alike) for alike in _by_picture(group[0] for group in groups)[:NUM_HEAT_MAPS]]
     across = _middle_column(groups[0][0]) if groups else 0.5
     changes = [finding for finding in report.findings if finding.crops and finding.kind != DRIFT]
     decays = [finding for finding in report.findings if finding.kind == DRIFT]
+    pictured = (group[0] for group in groups if not any(_is_part_of(group[0], decay) for decay in decays))
+    shown = [(int(alike[0].worst_frame * step), alike) for alike in _by_picture(pictured)[:NUM_HEAT_MAPS]]
     strips: list[tuple[Finding, list[dict[str, Any]]]] = [(each, []) for each in changes[:NUM_STRIPS] + decays[:NUM_STRIPS]]
     frames, columns = {}, []
     for index, frame in enumerate(progress.follow(islice(video, num_frames), "drawing findings", num_frames)):
@@ -89,12 +90,16 @@ def draw(report: Report, video: FrameSource) -> dict[str, Any]:
     }
 
 
+def _is_part_of(finding: Finding, decay: Finding) -> bool:
+    """Tell whether a finding is a drift of any kind that the frames of a decay already show."""
+    return DRIFT in finding.kind and finding.start < decay.end and decay.start < finding.end
+
+
 def _by_picture(findings: Iterable[Finding]) -> list[list[Finding]]:
-    """Group the findings that have the same worst frame and heat. A drift is left out, since it has frames of its own."""
+    """Group the findings that have the same worst frame and heat."""
     pictures: dict[tuple[int | str, ...], list[Finding]] = {}
     for finding in findings:
-        if finding.kind != DRIFT:
-            pictures.setdefault((finding.worst_frame, *finding.heat), []).append(finding)
+        pictures.setdefault((finding.worst_frame, *finding.heat), []).append(finding)
     return list(pictures.values())
 
 

@@ -126,7 +126,7 @@ class _Shifts:
 
     @property
     def _places(self) -> np.ndarray:
-        return np.stack(np.indices(self.fits.shape)[::-1], axis=-1) - np.array(self.fits.shape[::-1]) // 2
+        return np.moveaxis(np.indices(self.fits.shape)[::-1], 0, -1) - np.array(self.fits.shape[::-1]) // 2
 
     @property
     def _best_place(self) -> np.ndarray:
@@ -215,8 +215,9 @@ def _are_boxes(clip: Clip, frames: range) -> bool:
     for index in spread_over(frames, _LEAST_PROBES):
         gray = cv2.cvtColor(input_of(clip).read(index, index + 1)[0].pixels, cv2.COLOR_RGB2GRAY)
         across, down = gray[1:, 1:] != gray[1:, :-1], gray[1:, 1:] != gray[:-1, 1:]
-        num_corners, length = num_corners + np.count_nonzero(across & down), length + np.count_nonzero(across | down)
-    return bool(num_corners < _MOST_BOX_CORNERS * length)
+        num_corners += int(np.count_nonzero(across & down))
+        length += int(np.count_nonzero(across | down))
+    return num_corners < _MOST_BOX_CORNERS * length
 
 
 def _has_detail(colors: np.ndarray) -> bool:

@@ -5,7 +5,7 @@
 
 --real is a folder of drives at 1024x512 as for bench_streets.py, at 17 frames a second. --maps are further label maps, with their
 frame rate after an @ if they are a folder with another one. --before adds the street-hd of another checkout to the parts real,
-lasting, labels and speed. The parts are:
+lasting, labels, speed and sizes. The parts are:
 
     labels      on all label maps, the IoU of the drawn objects with the labeled ones, and the share of each family that they cover
     truth       the warping error of the stored flow relative to DIS's, and how DETR's detections match the written boxes
@@ -17,6 +17,7 @@ lasting, labels and speed. The parts are:
     cars        the vehicles that change their appearance, scored as by street_tracks.py
     minute      the first and the last second of a generated drive of one minute, at 512x256
     speed       `vidgen translate` from file to file, also with rain at night, in processes of its own; on an idle Linux machine
+    sizes       the same at half and at twice the size, and `vidgen live`
 """
 
 from __future__ import annotations
@@ -66,7 +67,7 @@ from vidgen.models.vid2vid.generators.street_hd.model import StreetHdModel
 from vidgen.models.vid2vid.generators.street_hd.network import Picture
 from vidgen.models.weights import hub
 
-PARTS = ("labels", "truth", "real", "lasting", "mask", "generated", "cars", "minute", "speed")
+PARTS = ("labels", "truth", "real", "lasting", "mask", "generated", "cars", "minute", "speed", "sizes")
 SIZE, FPS = (512, 1024), 17.0
 UNSEEN = [
     generated.Drive(seed=2027 + number, road=road, size=SIZE, fps=FPS) for number, road in enumerate(("town", "bends", "avenue"))
@@ -405,10 +406,20 @@ class Benchmark:
         if who.checkout is None:
             self._speed(who, "speed, rain at night", ("--weather", "rain", "--light", "night"))
 
-    def _speed(self, who: Contestant, title: str, options: Sequence[str] = ()) -> None:
+    def sizes(self, who: Contestant) -> None:
+        """Time other sizes, and count the frames that a stream gets."""
+        self._speed(who, "speed at 512x256", stride=2)
+        self._speed(who, "speed at 2048x1024", stride=0.5)
+        with tempfile.TemporaryDirectory() as scratch:
+            join_drives(self._root, Path(scratch))
+            line = ["-m", "vidgen", "--json", "-q", "live", str(who.path), f"--source={scratch}/labels", "-o", f"{scratch}/out.mp4"]
+            answer = json.loads(subprocess.check_output([sys.executable, "-P", *line], env=environment_of(who.checkout)))
+        show(who.name, "live", {name: answer[name] for name in ("mean_frames_per_second", "latency_ms_median", "skipped")})
+
+    def _speed(self, who: Contestant, title: str, options: Sequence[str] = (), stride: float = 1) -> None:
         with tempfile.TemporaryDirectory() as scratch:
             folder = Path(scratch)
-            join_drives(self._root, folder, 1)
+            join_drives(self._root, folder, stride)
             _, first, whole = (
                 timed_translation(who.path, f"{folder / 'labels'}{part}", folder, who.checkout, options)
                 for part in ("[0:1]", "[0:1]", "")

@@ -32,13 +32,13 @@ _WARM_UP_FRAMES, _GENERATOR_FRAMES = 2, 8
 _KINDS = ("labels", "instances")
 
 
-def join_drives(root: Path, folder: Path, stride: int = 1) -> None:
+def join_drives(root: Path, folder: Path, stride: float = 1) -> None:
     """Write the maps of all drives as one sequence, with every `stride`-th row and column."""
     for kind in _KINDS:
         (folder / kind).mkdir()
         for number, file in enumerate(sorted((root / kind).rglob("*.png"))):
             with Image.open(file) as ids:
-                size = (ids.width // stride, ids.height // stride)
+                size = (round(ids.width / stride), round(ids.height / stride))
                 ids.resize(size, Image.Resampling.NEAREST).save(folder / kind / f"{number:06}.png")
 
 

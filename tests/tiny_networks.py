@@ -39,7 +39,7 @@ def filled(module: nn.Module, seed: int = 1) -> nn.Module:
 
 def torchmetrics_file(name: str) -> dict[str, Tensor]:
     path = Path(str(distribution("torchmetrics").locate_file(f"torchmetrics/functional/image/{name}")))
-    return torch.load(path, map_location="cpu", weights_only=True)
+    return torch.load(path, map_location="cpu", weights_only=False)  # a locked package, in the format before PyTorch 1.6
 
 
 def i3d_tensors(width: int) -> dict[str, Tensor]:

@@ -11,12 +11,14 @@ import torch
 from torch import Tensor
 
 from vidgen.errors import CheckpointError
+from vidgen.models.weights import legacy_torch, pickles
 from vidgen.models.weights.files import describe_foreign_file, read_weights
 from vidgen.system import durable
 
 _HOLDERS = ("state_dict", "model_state_dict", "params_ema", "params", "model", "net", "weights")
 """Common keys of the state dict in training checkpoints."""
 _MAX_LAYERS = 8
+_MORE_THAN_TENSORS = "contains more than tensors (pickled objects or code) and was refused; save a plain state dict instead"
 
 
 def read_state_dict(path: Path, sha256: str | None = None, names: Sequence[str] = ()) -> dict[str, Tensor]:
@@ -88,14 +90,23 @@ def read_tensors(path: Path) -> list[Tensor]:
 
 def _load(path: Path) -> object:
     """The content of a PyTorch file, limited to tensors and plain containers."""
+    if legacy_torch.is_legacy(path):
+        return _load_legacy(path)
     _check_container(path)
     try:
         return torch.load(path, map_location="cpu", weights_only=True)
     except Exception as error:  # torch.load raises many kinds of errors for invalid files
         what = describe_foreign_file(path)
-        if "pickle" in what:
-            what = "contains more than tensors (pickled objects or code) and was refused; save a plain state dict instead"
-        raise CheckpointError(f"{path}: {what}") from error
+        raise CheckpointError(f"{path}: {_MORE_THAN_TENSORS if 'pickle' in what else what}") from error
+
+
+def _load_legacy(path: Path) -> object:
+    try:
+        return legacy_torch.load(path)
+    except pickles.ForeignNameError as error:
+        raise CheckpointError(f"{path}: {_MORE_THAN_TENSORS}") from error
+    except Exception as error:
+        raise CheckpointError(f"{path}: not a complete PyTorch file", hint="copy or download it again") from error
 
 
 def _check_container(path: Path) -> None:

@@ -9,7 +9,7 @@ test test-long test-promises test-slow test-browser test-gpu: export PYTHONDONTW
 help: ## show this list
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/make \1\t\2/p' Makefile | expand -t 20
 
-.venv/.ready: requirements.lock pyproject.toml setup.py tools/bootstrap
+.venv/.ready: .python-version requirements.lock pyproject.toml setup.py tools/bootstrap
 	@sh tools/bootstrap
 
 demo: .venv/.ready ## turn label maps into a street, animate a photo, and measure both

@@ -33,7 +33,7 @@ def write_video(path, frames, codec="prores_ks", layout="yuv422p10le", **tags):
         stream = out.add_stream(codec, rate=25, width=96, height=64, pix_fmt=layout)
         sound = out.add_stream("aac", rate=48000, layout="mono")
         for name, value in tags.items():
-            setattr(stream.codec_context, name, value)
+            setattr(stream.cctx, name, value)
         for index, pixels in enumerate(frames):
             levels = np.rint(65535 * pixels).astype(np.uint16)
             deep = av.VideoFrame.from_ndarray(levels, "rgba64le" if pixels.shape[2] == 4 else "rgb48le")

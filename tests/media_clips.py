@@ -61,12 +61,12 @@ def write_clip(
     """A video of `frames` (uint8 [H,W,3], or labels [H,W] for gray formats), encoded with PyAV directly."""
     with av.open(str(path), "w", options=dict(container_options or {})) as container:
         stream: Any = container.add_stream(codec, rate=25, options=dict(codec_options or {}))
-        stream.height, stream.width = frames[0].shape[:2]
-        stream.pix_fmt = pixel_format
-        stream.codec_context.time_base = time_base
+        stream.cctx.height, stream.cctx.width = frames[0].shape[:2]
+        stream.cctx.pix_fmt = pixel_format
+        stream.cctx.time_base = time_base
         if tagged and pixel_format.startswith("yuv"):
-            stream.codec_context.colorspace = MATRIX_TAGS[matrix]
-            stream.codec_context.color_range = RANGE_TAGS[color_range]
+            stream.cctx.colorspace = MATRIX_TAGS[matrix]
+            stream.cctx.color_range = RANGE_TAGS[color_range]
         if orientation is not None:
             stream.set_display_rotation(orientation[0], hflip=orientation[1], vflip=orientation[2])
         sound: Any = container.add_stream("aac", rate=16000, layout="mono") if with_sound else None

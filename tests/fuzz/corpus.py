@@ -323,7 +323,7 @@ def _heads() -> list[bytes]:
 
 def _programs() -> list[bytes]:
     buffer = io.BytesIO()
-    torch.jit.save(torch.jit.script(torch.nn.Conv2d(3, 2, 1)), buffer)
+    torch.jit._serialization.save(torch.jit._script.script(torch.nn.Conv2d(3, 2, 1)), buffer)
     return [buffer.getvalue()]
 
 

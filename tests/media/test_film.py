@@ -225,7 +225,7 @@ def test_a_saved_selection_of_a_tiff_is_no_alpha_and_is_not_dropped_in_silence(t
 def test_the_pixel_aspect_that_ffmpeg_states_in_a_png_is_kept(tmp_path):
     with av.open(str(tmp_path / "a.png"), "w") as file:
         stream = file.add_stream("png", width=96, height=64, pix_fmt="rgb24")
-        stream.codec_context.sample_aspect_ratio = Fraction(16, 15)
+        stream.cctx.sample_aspect_ratio = Fraction(16, 15)
         file.mux([*stream.encode(av.VideoFrame.from_ndarray(LEVELS.astype(np.uint8), "rgb24")), *stream.encode()])
     for out in ("b.png", "b.tif", "b.mp4"):
         result = open_source(copied(open_source(tmp_path / "a.png"), tmp_path / out))

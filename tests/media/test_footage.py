@@ -33,7 +33,7 @@ def clip(path, pixels=DEEP, codec="prores_ks", layout="yuv422p10le", count=3, ad
         packets = add(out)
         given = "rgba" if pixels.shape[2] == 4 else "rgb48le" if pixels.dtype == np.uint16 else "rgb24"
         frame = av.VideoFrame.from_ndarray(pixels, given).reformat(format=layout, dst_colorspace="ITU601", dst_color_range="MPEG")
-        for target in (frame, stream.codec_context):
+        for target in (frame, stream.cctx):
             for name, value in tags.items():
                 setattr(target, name, value)
         for index in range(count):
@@ -201,7 +201,7 @@ def test_lost_bits_are_named(tmp_path, caplog, name):
 @pytest.mark.parametrize("codec", ["libvpx", "libvpx-vp9"])
 def test_the_alpha_of_webm_is_read_also_after_a_seek_and_from_a_pipe(tmp_path, monkeypatch, codec):
     def without_hidden_frames(out):
-        out.streams.video[0].codec_context.options = {"auto-alt-ref": "0"}
+        out.streams.video[0].cctx.options = {"auto-alt-ref": "0"}
         return ()
 
     path = clip(tmp_path / "a.webm", CUTOUT, codec, "yuva420p", add=without_hidden_frames)

@@ -290,8 +290,8 @@ def test_a_video_bomb_is_refused_from_its_header(tmp_path, name):
     def make() -> str:
         with av.open(str(path), "w") as container:
             stream = container.add_stream("libx264", rate=25, options={"preset": "ultrafast"})
-            stream.width = stream.height = 8192
-            stream.pix_fmt = "yuv420p"
+            stream.cctx.width = stream.cctx.height = 8192
+            stream.cctx.pix_fmt = "yuv420p"
             frame = av.VideoFrame(8192, 8192, "yuv420p")
             for plane in frame.planes:
                 plane.update(bytes(plane.buffer_size))
@@ -499,7 +499,7 @@ def structured_clip(path: Path) -> Path:
     options = {"movflags": "frag_keyframe+empty_moov+default_base_moof"} if "fragments" in path.name else {}
     with av.open(str(path), "w", options=options) as container:
         stream = container.add_stream(codec, rate=25, options={"g": "6"} if options else {})
-        stream.width, stream.height, stream.pix_fmt = 64, 48, pixel_format
+        stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = 64, 48, pixel_format
         for index, picture in enumerate(media_clips.smooth_frames(24)):
             frame = av.VideoFrame.from_ndarray(picture, "rgb24").reformat(format=pixel_format)
             frame.pts = index

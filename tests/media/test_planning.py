@@ -26,9 +26,9 @@ def video(path, codec="libx264", layout="yuv420p", options=None, size=(64, 96), 
     with av.open(str(path), "w") as file:
         streams = [file.add_stream(codec, rate=25, options=dict(options or {})) for _ in range(num_tracks)]
         for stream in streams:
-            stream.height, stream.width, stream.pix_fmt = *size, layout
+            stream.cctx.height, stream.cctx.width, stream.cctx.pix_fmt = *size, layout
             for name, value in settings.items():
-                setattr(stream.codec_context, name, value)
+                setattr(stream.cctx, name, value)
         for pixels in [*smooth_frames(4, *size), None]:
             for stream in streams:
                 frame = None if pixels is None else av.VideoFrame.from_ndarray(pixels, "rgb24").reformat(format=layout)

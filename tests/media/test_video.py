@@ -98,7 +98,7 @@ def test_transparent_video_is_laid_over_white(tmp_path, caplog):
     rgba[:8, :, 3] = 0
     with av.open(str(tmp_path / "a.mkv"), "w") as container:
         stream = container.add_stream("ffv1", rate=25)
-        stream.width, stream.height, stream.pix_fmt = 16, 16, "bgra"
+        stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = 16, 16, "bgra"
         container.mux(stream.encode(av.VideoFrame.from_ndarray(rgba, "rgba").reformat(format="bgra")))
         container.mux(stream.encode(None))
     result = pictures(tmp_path / "a.mkv")[0]
@@ -139,14 +139,14 @@ def test_a_clip_whose_size_changes_is_refused_at_that_frame(tmp_path):
     path = tmp_path / "a.webm"
     with av.open(str(path), "w") as container:
         stream = container.add_stream("libvpx-vp9", rate=25)
-        stream.width, stream.height, stream.pix_fmt = 64, 48, "yuv420p"
+        stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = 64, 48, "yuv420p"
         for index, pixels in enumerate(media_clips.smooth_frames(3)):
             frame = media_clips.video_frame(pixels, "yuv420p")
             frame.pts, frame.time_base = index, Fraction(1, 25)
             container.mux(stream.encode(frame))
         container.mux(stream.encode(None))
         other = av.CodecContext.create("libvpx-vp9", "w")
-        other.width, other.height, other.pix_fmt, other.time_base = 32, 32, "yuv420p", Fraction(1, 25)
+        other.cctx.width, other.cctx.height, other.cctx.pix_fmt, other.time_base = 32, 32, "yuv420p", Fraction(1, 25)
         frame = media_clips.video_frame(media_clips.smooth_frames(1, 32, 32)[0], "yuv420p")
         frame.pts, frame.time_base = 3, Fraction(1, 25)
         for packet in [*other.encode(frame), *other.encode(None)]:
@@ -455,7 +455,7 @@ def write_tracks(path: Path) -> Path:
         streams = []
         for default in (0, 1):
             stream = container.add_stream("libx264", rate=25)
-            stream.width, stream.height, stream.pix_fmt, stream.disposition = 64, 48, "yuv420p", Disposition(default)
+            stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt, stream.disposition = 64, 48, "yuv420p", Disposition(default)
             streams.append(stream)
         sounds = []
         for language, default in (("eng", 0), ("deu", 1)):
@@ -546,7 +546,7 @@ def test_a_clip_cut_between_keyframes_has_one_count_and_one_order(tmp_path, suff
     with av.open(str(tmp_path / "whole.mkv"), "w") as container:
         options = {"x264-params": "keyint=10:min-keyint=10:open-gop=1:bframes=3:scenecut=0:b-adapt=0"}
         stream = container.add_stream("libx264", rate=25, options=options)
-        stream.width, stream.height, stream.pix_fmt = 64, 48, "yuv420p"
+        stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = 64, 48, "yuv420p"
         for picture in media_clips.smooth_frames(60):
             container.mux(stream.encode(media_clips.video_frame(picture, "yuv420p")))
         container.mux(stream.encode(None))
@@ -586,7 +586,7 @@ def test_interlacing_is_mentioned(tmp_path, caplog):
     caplog.set_level(logging.INFO)
     with av.open(str(tmp_path / "a.mkv"), "w") as container:
         stream = container.add_stream("libx264", rate=25, options={"x264-params": "tff=1:interlaced=1"})
-        stream.width, stream.height, stream.pix_fmt = 64, 64, "yuv420p"
+        stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = 64, 64, "yuv420p"
         for picture in media_clips.smooth_frames(3, 64, 64):
             container.mux(stream.encode(media_clips.video_frame(picture, "yuv420p")))
         container.mux(stream.encode(None))
@@ -618,7 +618,7 @@ def test_sound_that_a_container_refuses_is_converted(tmp_path, codec, suffix, ex
     assert len(read(tmp_path / f"a{suffix}")) == 25
     with av.open(str(tmp_path / f"a{suffix}")) as container:
         stream = container.streams.audio[0]
-        assert stream.codec_context.name.removeprefix("lib") == expected
+        assert stream.cctx.name.removeprefix("lib") == expected
         heard = [frame.to_ndarray().astype(float).ravel() for frame in container.decode(stream)]
     samples = np.concatenate(heard)
     samples /= np.abs(samples).max()

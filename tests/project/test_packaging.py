@@ -192,8 +192,8 @@ def test_set_up_needs_only_a_posix_shell() -> None:
     subprocess.run(["sh", "-n", str(script)], check=True, timeout=300)
 
 
-def test_set_up_refuses_an_old_python_in_one_line(tmp_path: Path) -> None:
-    for name in ("requirements.lock", "pyproject.toml", "setup.py", "tools/bootstrap"):
+def test_set_up_refuses_another_python_in_one_line(tmp_path: Path) -> None:
+    for name in (".python-version", "requirements.lock", "pyproject.toml", "setup.py", "tools/bootstrap"):
         (tmp_path / name).parent.mkdir(exist_ok=True)
         shutil.copyfile(REPOSITORY / name, tmp_path / name)
     (tmp_path / "old").write_text("#!/bin/sh\nexit 1\n")
@@ -207,7 +207,7 @@ def test_set_up_refuses_an_old_python_in_one_line(tmp_path: Path) -> None:
         env={"PATH": "/usr/bin:/bin", "PYTHON": str(tmp_path / "old")},
     )
     assert done.returncode == 1
-    assert done.stderr.startswith("error: Python 3.11 to 3.14 is needed, found ")
+    assert done.stderr.startswith("error: a checkout needs Python 3.14, which ")
     assert len(done.stderr.splitlines()) == 1
     assert not (tmp_path / ".venv").exists()
 

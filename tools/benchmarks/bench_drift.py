@@ -142,9 +142,9 @@ def drift_of_copies(path: Path) -> dict[str, float | None]:
             source, copy = open_source(path), Path(folder, f"{name}.mp4")
             with av.open(str(copy), "w") as file:
                 stream = file.add_stream("libx264", source.frame_rate / step, options={"crf": str(crf), "preset": "veryfast"})
-                stream.height, stream.width = (side // reduction // 2 * 2 for side in source.size)
+                stream.cctx.height, stream.cctx.width = (side // reduction // 2 * 2 for side in source.size)
                 for frame in islice(source, 0, None, step):
-                    pixels = cv2.resize(frame.pixels, (stream.width, stream.height), interpolation=cv2.INTER_AREA)
+                    pixels = cv2.resize(frame.pixels, (stream.cctx.width, stream.cctx.height), interpolation=cv2.INTER_AREA)
                     file.mux(stream.encode(av.VideoFrame.from_ndarray(pixels)))
                 file.mux(stream.encode())
             drifts[name] = report_on(copy, None).drift

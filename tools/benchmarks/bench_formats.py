@@ -65,7 +65,7 @@ def _with_pyav(clip: Path, out: Path) -> None:
     encoding, layout = encoding_of(out.suffix, "good", SIZE, color, False), "rgb24" if color.bits == 8 else "rgb48le"
     with av.open(str(clip)) as file, av.open(str(out), "w") as copy:
         stream = copy.add_stream(encoding.codec, rate=25, options=dict(encoding.options))
-        stream.height, stream.width, stream.pix_fmt, stream.thread_count = *SIZE, encoding.pixel_format, 1
+        stream.cctx.height, stream.cctx.width, stream.cctx.pix_fmt, stream.cctx.thread_count = *SIZE, encoding.pixel_format, 1
         for frame in file.decode(video=0):
             copy.mux(stream.encode(av.VideoFrame.from_ndarray(frame.to_ndarray(format=layout), layout)))
         copy.mux(stream.encode())

@@ -155,7 +155,7 @@ def _add_noise(clip: Path, strength: int, path: Path) -> None:
         graph.link_nodes(graph.add_buffer(video), graph.add("noise", f"alls={strength}:allf=t"), graph.add("buffersink"))
         graph.configure()
         stream = file.add_stream("libx264", Fraction(24), {"crf": "23", "preset": "veryfast", "threads": "1"})
-        stream.width, stream.height = video.width, video.height
+        stream.cctx.width, stream.cctx.height = video.cctx.width, video.cctx.height
         for frame in islice(source.decode(video), NOISY_FRAMES):
             graph.push(frame)
             file.mux(stream.encode(graph.pull()))

@@ -359,7 +359,7 @@ def _encoded(frames: Frames, crf: int, preset: str = "veryfast", rate: int = RAT
         path = Path(folder) / "clip.mp4"
         with av.open(path, "w") as file:
             stream = file.add_stream("libx264", rate, {"crf": str(crf), "preset": preset, "threads": "1"})
-            stream.height, stream.width = frames.shape[1:3]
+            stream.cctx.height, stream.cctx.width = frames.shape[1:3]
             for frame in (*map(av.VideoFrame.from_ndarray, frames), None):
                 file.mux(stream.encode(frame))
         return _inspected(path, **options)

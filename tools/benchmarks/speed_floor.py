@@ -26,7 +26,7 @@ def main() -> None:
     with av.open(options.video) as source, av.open(io.BytesIO(), "w", "mp4") as target:
         video = source.streams.video[0]
         settings = {"crf": "15", "preset": "veryfast"}
-        stream = target.add_stream("libx264", rate=24, width=video.width, height=video.height, options=settings)
+        stream = target.add_stream("libx264", rate=24, width=video.cctx.width, height=video.cctx.height, options=settings)
         for frame in source.decode(video):
             pixels = frame.to_ndarray(format="rgb24")
             if options.flow:

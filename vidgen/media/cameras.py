@@ -133,7 +133,7 @@ def _decoded(
     if not container.streams.video:
         raise InputError(f"{name}: holds no video")
     stream = container.streams.video[0]
-    if stream.codec_context is None:
+    if stream.cctx is None:
         raise InputError(f"{name}: unknown codec")
     conversion, decoder = Conversion(name, stream), decoder_of(stream)
     for packet in _packets(container, stream, stop):

@@ -26,8 +26,6 @@ _MOV = "mov,mp4,m4a,3gp,3g2,mj2"
 _REFERRING_FORMATS = {"concat", "dash", "hls", "image2", "imf", "lavfi", "mlv", "rtp", "rtsp", "sap", "sdp", "vobsub"}
 _TEXT_FORMATS = {"adf", "bin", "idf", "tty", "xbin"}
 """FFmpeg would draw any text as a video."""
-_ANY_TAGS: dict[str, Any] = {"metadata_errors": "replace"} if int(av.__version__.split(".")[0]) < 19 else {}
-"""Accept tags that are not UTF-8. PyAV 19 always does, and no longer has the argument."""
 _GIF_END = b"\0;"
 _STREAMED_AVI_FRAMES = 1 << 30
 """The length that FFmpeg states when it writes to a pipe."""
@@ -48,7 +46,7 @@ def open_container(path: Path) -> Iterator[Any]:
     paths.check_file(path)
     options = {"format_whitelist": _formats(), "protocol_whitelist": "file", "max_pixels": str(integrity.MAX_PIXELS)}
     try:
-        with av.open(os.path.abspath(path), options=options, **_ANY_TAGS) as container:
+        with av.open(os.path.abspath(path), options=options) as container:
             yield container
     except VidgenError:
         raise
@@ -89,7 +87,7 @@ def video_stream(name: str, container: Any) -> Any:
     if not streams:
         raise InputError(f"{name}: has no video stream")
     stream = next((stream for stream in streams if stream.disposition & stream.disposition.default), streams[0])
-    context = stream.codec_context
+    context = stream.cctx
     if context is None or not context.name:
         raise InputError(f"{name}: unknown codec")
     if not context.width:
@@ -103,7 +101,7 @@ def mean_frame_rate(stream: Any) -> Fraction:
     """Frames per second stated by a file, or 25."""
     rate = stream.average_rate or stream.guessed_rate or stream.base_rate
     if stream.container.format.flags & av.format.Flags.no_timestamps.value:  # FFmpeg's average for raw streams is always 25
-        rate = stream.codec_context.framerate or rate
+        rate = stream.cctx.framerate or rate
     if stream.container.format.name == "dv":  # its time base, 1/60000, would count as the average
         rate = stream.guessed_rate
     if rate and stream.container.format.name == "gif" and stream.frames and stream.duration:

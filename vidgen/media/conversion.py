@@ -79,7 +79,7 @@ def log_once(level: int, message: str) -> None:
 
 def decoder_of(stream: Any) -> Any:
     """What decodes the packets of a stream. FFmpeg's own decoders ignore the alpha channel of WebM; libvpx reads it."""
-    name = _ALPHA_DECODERS.get(stream.codec_context.name)
+    name = _ALPHA_DECODERS.get(stream.cctx.name)
     return stream if name is None or tags_of(stream).get("alpha_mode") != "1" else _decoder(name)
 
 
@@ -94,17 +94,6 @@ def tags_of(owner: Any) -> dict[str, str]:
     return {key.lower(): value for key, value in owner.metadata.items()}
 
 
-def _unnamed_side_data(code: int) -> SideDataType:
-    kind = object.__new__(SideDataType)
-    vars(kind).update(_name_=str(code), _value_=code)
-    return kind
-
-
-# PyAV 18 gives no side data at all if a frame has any that it cannot name, such as EXIF or the views of a spatial video.
-if "_missing_" not in vars(SideDataType):
-    SideDataType._missing_ = _unnamed_side_data  # type: ignore[method-assign,assignment]
-
-
 def decode_image(content: bytes, codec: str, name: str) -> NativeImage | None:
     """The pixels of an image file in one of FFmpeg's codecs; None if it cannot be decoded. `name` is for messages."""
     try:
@@ -112,7 +101,7 @@ def decode_image(content: bytes, codec: str, name: str) -> NativeImage | None:
         packet.update(content)
         frame = [*decoder.decode(packet), *decoder.decode(None)][0]
         return _to_native(frame, _tagged_color(frame, codec, None), VideoReformatter(), name)
-    except (av.FFmpegError, IndexError, ValueError):
+    except av.FFmpegError, IndexError, ValueError:
         return None
 
 
@@ -129,7 +118,7 @@ class Conversion:
         self._aspect = Fraction(stream.sample_aspect_ratio or 1)
         self._margins = _container_crop(stream)
         self._unpadded = tags_of(stream.container).get(CROP_KEY.lower(), "")
-        self._codec = stream.codec_context.name
+        self._codec = stream.cctx.name
         self._profile_remover: Graph | None = None
 
     def side_data(self, frame: Any, name: str) -> bytes | None:
@@ -233,7 +222,7 @@ def _container_crop(stream: Any) -> tuple[int, ...]:
         with av.open(header, "w", format="matroska") as copy:
             copy.add_stream_from_template(stream, opaque=True)
             copy.start_encoding()
-    except (av.FFmpegError, ValueError):
+    except av.FFmpegError, ValueError:
         return 0, 0, 0, 0
     return matroska.crop(header.getvalue())
 

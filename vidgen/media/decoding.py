@@ -90,7 +90,7 @@ def probe(path: Path, *, kind: FrameKind = "pictures") -> VideoInfo:
         return VideoInfo(
             size=size,
             color=conversion.color(frame),
-            time_base=Fraction(stream.time_base),  # PyAV 19 has a class of its own
+            time_base=Fraction(stream.time_base),  # PyAV has a class of its own
             frame_rate=mean_frame_rate(stream),
             num_frames=_num_frames(container, stream),
             is_truncated=is_truncated(path, container, stream),
@@ -124,14 +124,14 @@ def read_times(path: Path, *, is_truncated: bool = False) -> tuple[np.ndarray, b
         return np.array(times, dtype=np.int64), True
     with _opened(path) as (container, stream):
         frames = [(pts, frame.pts == pts) for frame, pts in _timed_frames(container, stream)]
-        frames = frames[: -1 - stream.codec_context.reorder_depth] if is_truncated else frames
+        frames = frames[: -1 - stream.cctx.reorder_depth] if is_truncated else frames
         are_stated = not _lacks_times(container, stream) and all(stated for _, stated in frames)
     return np.array([pts for pts, _ in frames], dtype=np.int64), are_stated
 
 
 def _packet_times(container: Any, stream: Any, is_truncated: bool) -> list[int] | None:
     """Times of the packets, from the first that can be decoded; None if packets and frames do not match one to one."""
-    if _lacks_times(container, stream) or stream.codec_context.name in _CODECS_WITH_HIDDEN_FRAMES:
+    if _lacks_times(container, stream) or stream.cctx.name in _CODECS_WITH_HIDDEN_FRAMES:
         return None
     times: list[int] = []
     first = last_dts = None
@@ -153,7 +153,7 @@ def _packet_times(container: Any, stream: Any, is_truncated: bool) -> list[int] 
 
 def _lacks_times(container: Any, stream: Any) -> bool:
     """Whether the file states only decoding times although frames are displayed in another order."""
-    return container.format.name == "avi" and stream.codec_context.has_b_frames
+    return container.format.name == "avi" and stream.cctx.has_b_frames
 
 
 def decode(
@@ -327,7 +327,7 @@ class _Damage:
 
     def __init__(self, name: str, stream: Any, kind: FrameKind, first_pts: int | None) -> None:
         self._name, self._stream, self._first_pts = name, stream, first_pts
-        self._checksums = integrity.SliceChecksums() if kind == "labels" and stream.codec_context.name == "ffv1" else None
+        self._checksums = integrity.SliceChecksums() if kind == "labels" and stream.cctx.name == "ffv1" else None
         self._is_recording = stream.container.format.name in _CLOCK_FORMATS or stream.start_time is None
         self._reason: str | None = None
         self._last_pts: int | None = None
@@ -365,7 +365,7 @@ class _Damage:
 
 
 def _check_lossless(name: str, stream: Any) -> None:
-    codec = stream.codec_context.name
+    codec = stream.cctx.name
     if codec not in _LOSSLESS_CODECS:
         raise LossyLabelsError(
             f"{name}: {codec} changes label ids; a label video needs a lossless codec",
@@ -387,9 +387,9 @@ def _opened(path: Path, *, threads: Literal["NONE", "AUTO"] = "NONE") -> Iterato
     """Open a container and its first video stream, checked and ready to decode; closed on exit."""
     with open_container(path) as container:
         stream = video_stream(paths.display(path), container)
-        stream.thread_type = threads
-        stream.codec_context.thread_count = cpus.codec_threads()
-        stream.codec_context.options = {"max_pixels": str(integrity.MAX_PIXELS)}
+        stream.cctx.thread_type = threads
+        stream.cctx.thread_count = cpus.codec_threads()
+        stream.cctx.options = {"max_pixels": str(integrity.MAX_PIXELS)}
         yield container, stream
 
 

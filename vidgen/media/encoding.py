@@ -337,7 +337,7 @@ class VideoWriter:
         self._container.start_encoding()
         self._encoder = av.CodecContext.create(self._encoding.codec, "w")
         for name in ("width", "height", "framerate", "flags"):
-            setattr(self._encoder, name, getattr(self._stream.codec_context, name))
+            setattr(self._encoder, name, getattr(self._stream.cctx, name))
         self._configure_encoder()
 
     def _configure_encoder(self) -> None:
@@ -395,8 +395,8 @@ class VideoWriter:
         if any(self._margin):
             self._container.metadata[conversion.CROP_KEY] = f"{width}x{height}"
         self._stream = stream = self._container.add_stream(encoding.codec, rate=self.frame_rate)
-        stream.height, stream.width = height + self._margin[0], width + self._margin[1]
-        self._encoder = stream.codec_context
+        stream.cctx.height, stream.cctx.width = height + self._margin[0], width + self._margin[1]
+        self._encoder = stream.cctx
         self._configure_encoder()
         if encoding.codec == "libx265" and muxer != "matroska":
             self._encoder.codec_tag = "hvc1"  # the only one that Apple's players open
@@ -404,7 +404,7 @@ class VideoWriter:
             stream.metadata["stereo_mode"] = encoding.presentation.stereo
         self._container.metadata.update(self.tags)
         self._reformatter = VideoReformatter()
-        self._palette = _Palette(stream.width, stream.height, self.time_base) if encoding.pixel_format == "pal8" else None
+        self._palette = _Palette(stream.cctx.width, stream.cctx.height, self.time_base) if encoding.pixel_format == "pal8" else None
         self._copies: list[tracks.TrackCopy] = []
         if self.audio is not None and muxer != "gif":
             self._copies += tracks.open_tracks(self.audio, "audio", self._container, self._closing)
@@ -475,7 +475,7 @@ class _Palette:
         while True:
             try:
                 frames.append(self.graph.pull())
-            except (av.BlockingIOError, av.EOFError):
+            except av.BlockingIOError, av.EOFError:
                 return frames
 
 

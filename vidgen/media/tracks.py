@@ -133,7 +133,7 @@ def _losses(origin: Origin, muxer: str, _: object) -> tuple[list[str], list[str]
     with open_container(origin.path) as source:
         for kind, what in (("audio", "sound"), ("subtitles", "subtitles"), ("video", "further video track")):
             for index, stream in enumerate(_streams(source, kind)):
-                codec = stream.codec_context.name if stream.codec_context is not None else "unknown"
+                codec = stream.cctx.name if stream.cctx is not None else "unknown"
                 if kind == "subtitles" and _is_withheld(origin, index):
                     continue
                 if (way := _way(origin, kind, muxer, stream)) is None:
@@ -157,7 +157,7 @@ def _way(origin: Origin, kind: str, muxer: str, stream: Any) -> type[TrackCopy] 
     if kind == "video":  # it would show what was blurred, and cannot be cut between keyframes
         ways = () if origin.is_anonymized or origin.start or origin.end else (_VideoCopy,)
     elif kind == "audio":  # an .mp4 may hold uncompressed sound, which browsers do not play
-        is_raw = muxer == "mp4" and stream.codec_context is not None and stream.codec_context.name.startswith("pcm_")
+        is_raw = muxer == "mp4" and stream.cctx is not None and stream.cctx.name.startswith("pcm_")
         ways = (_AudioConversion,) if is_raw else (TrackCopy, _AudioConversion)
     return next((way for way in ways if _takes(muxer, way.add_stream, stream)), None)
 
@@ -172,7 +172,7 @@ def _has_damaged_sound(origin: Origin, index: int) -> bool:
                 continue
             try:
                 packet.decode()
-            except (av.FFmpegError, ValueError):
+            except av.FFmpegError, ValueError:
                 has_failed = has_begun
                 continue
             if has_failed:
@@ -194,7 +194,7 @@ def open_tracks(origin: Origin, kind: str, container: Any, closing: ExitStack) -
         if (way := _way(origin, kind, muxer, stream)) is None:
             continue
         if way in (_AudioConversion, _SubtitleConversion):
-            what = f"{stream.codec_context.name} {'sound' if kind == 'audio' else 'subtitle track'}"
+            what = f"{stream.cctx.name} {'sound' if kind == 'audio' else 'subtitle track'}"
             log.info("%s: %s is not supported in %s and is converted", name, what, ".mkv" if muxer == "matroska" else f".{muxer}")
         copies.append(way(origin, stream, container))
     return copies
@@ -240,10 +240,10 @@ def _may_state_position(path: Path, index: int) -> bool:
     """Whether a subtitle track has coordinates, as a drone's has, or cannot be searched for them."""
     with open_container(path) as source:
         stream = source.streams.subtitles[index]
-        if stream.codec_context is None or not stream.codec_context.codec.text_sub:
+        if stream.cctx is None or not stream.cctx.codec.text_sub:
             return True
         try:
-            contents = [stream.codec_context.extradata or b"", *map(bytes, source.demux(stream))]
+            contents = [stream.cctx.extradata or b"", *map(bytes, source.demux(stream))]
         except av.FFmpegError:
             return True
     return any(states_position(content.replace(b"\0", b"").decode(errors="ignore")) for content in contents)
@@ -262,13 +262,13 @@ def _within(origin: Origin, start: int, end: int, time_base: Fraction) -> tuple[
 
 def _takes(muxer: str, add: Callable[[Any, Any], Any], stream: Any) -> bool:
     """Whether a format supports the stream that `add` creates; many muxers check only when a file is started."""
-    if stream.codec_context is None:
+    if stream.cctx is None:
         return False
     try:
         with av.open(io.BytesIO(), "w", format=muxer) as trial:
             add(trial, stream)
             trial.start_encoding()
-    except (av.FFmpegError, ValueError):
+    except av.FFmpegError, ValueError:
         return False
     return True
 
@@ -368,16 +368,16 @@ class _AudioConversion(TrackCopy):
     @staticmethod
     def add_stream(container: Any, stream: Any) -> Any:
         codec = "libopus" if container.format.name == "webm" else "aac"
-        rate = stream.rate if codec == "aac" and stream.rate in _AAC_RATES else 48000
+        rate = stream.cctx.rate if codec == "aac" and stream.cctx.rate in _AAC_RATES else 48000
         # Mono and stereo files often do not state their channel layout.
-        layout = {1: "mono", 2: "stereo"}.get(stream.layout.nb_channels, stream.layout.name)
+        layout = {1: "mono", 2: "stereo"}.get(stream.cctx.layout.nb_channels, stream.cctx.layout.name)
         return container.add_stream(codec, rate=rate, layout=layout)
 
     def _packets(self, stream: Any) -> Iterator[Any]:
         for packet in super()._packets(stream):
             try:
                 frames = packet.decode()
-            except (av.FFmpegError, ValueError):
+            except av.FFmpegError, ValueError:
                 continue
             for frame in frames:
                 yield from self.copy.encode(frame)
@@ -404,19 +404,19 @@ class _SubtitleConversion(_SubtitleCopy):
 
     @staticmethod
     def add_stream(container: Any, stream: Any) -> Any:
-        if not stream.codec_context.codec.text_sub:
+        if not stream.cctx.codec.text_sub:
             raise ValueError("subtitles are images")
-        stream.codec_context.open(strict=False)
+        stream.cctx.open(strict=False)
         copy = container.add_stream(_TEXT_CODECS[container.format.name])
-        copy.codec_context.subtitle_header = stream.codec_context.subtitle_header
-        copy.time_base = copy.codec_context.time_base = stream.time_base
+        copy.cctx.subtitle_header = stream.cctx.subtitle_header
+        copy.time_base = copy.cctx.time_base = stream.time_base
         return copy
 
     def _packets(self, stream: Any) -> Iterator[Any]:
         last = -1
         for packet in super()._packets(stream):
-            if text := stream.codec_context.decode2(packet):
-                converted = self.copy.codec_context.encode_subtitle(text)
+            if text := stream.cctx.decode2(packet):
+                converted = self.copy.cctx.encode_subtitle(text)
                 converted.pts = converted.dts = last = max(packet.pts, last + 1)  # MP4 takes no two at the same time
                 converted.duration, converted.time_base = packet.duration, packet.time_base
                 yield converted

@@ -124,7 +124,7 @@ def native(where):
 
 def codec_of(out):
     with av.open(str(min(Path("out").glob("[0-9]*"))) if "%" in out else out) as file:
-        return file.streams.video[0].codec_context.name
+        return file.streams.video[0].cctx.name
 
 
 def assert_tracks_are_kept(out):

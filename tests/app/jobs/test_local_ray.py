@@ -63,7 +63,7 @@ def test_a_ray_that_cannot_be_confined_is_not_started(network, tmp_path, monkeyp
         batch.run(job_of(tmp_path), clips_of(tmp_path, {"x": b"1"}), engine=on_ray())
 
 
-@pytest.mark.parametrize("version", ["2.50.0", "2.61.0", "2.600.0"])
+@pytest.mark.parametrize("version", ["2.50.0", "2.62.0", "2.610.0"])
 def test_a_ray_whose_start_has_not_been_read_is_not_started(network, tmp_path, monkeypatch, version):
     monkeypatch.setattr("vidgen.app.jobs.local_ray.metadata", Mock(version=lambda _: version))
     with pytest.raises(ConfigError, match="may contact other machines"):

@@ -130,7 +130,7 @@ def test_label_maps_without_any_class_have_no_score():
 
 def scripted(path: Path, module: nn.Module) -> Path:
     with pytest.warns(FutureWarning):
-        torch.jit.script(module).save(str(path))
+        torch.jit._script.script(module).save(str(path))
     return path
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import inspect
 import logging
 import math
 import os
@@ -239,7 +240,7 @@ def _headings(kind: type[Task], fields: Mapping[str, FieldInfo]) -> Iterator[tup
     if vars(kind).get("heading", "") is None:
         return
     for name in fields:
-        owner: Any = next(base for base in kind.__mro__ if name in vars(base).get("__annotations__", {}))
+        owner: Any = next(base for base in kind.__mro__ if name in inspect.get_annotations(base))
         if owner is not kind and "heading" in vars(owner) and owner.heading is not None:
             yield name.removesuffix("_"), owner.heading
 

@@ -14,7 +14,7 @@ from unittest.mock import patch
 
 from vidgen.errors import ConfigError
 
-KNOWN_RELEASE = "2.60"
+KNOWN_RELEASE = "2.61"
 _HINT = "use `engine` local, or start Ray yourself and give its `address`"
 
 

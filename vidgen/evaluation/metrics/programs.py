@@ -28,7 +28,7 @@ def is_torchscript(path: Path) -> bool:
     try:
         with zipfile.ZipFile(path) as archive:
             return any(name.endswith("/constants.pkl") for name in archive.namelist())
-    except (OSError, ValueError, NotImplementedError, zipfile.BadZipFile):
+    except OSError, ValueError, NotImplementedError, zipfile.BadZipFile:
         return False
 
 
@@ -44,9 +44,9 @@ def load_torchscript(path: Path) -> nn.Module:
         with zipfile.ZipFile(path) as archive:  # torch checks nothing, and would trust sizes in damaged bytes
             if damaged := archive.testzip():
                 raise CheckpointError(f"{path}: {printable(damaged)} inside does not match its checksum")
-        with warnings.catch_warnings():
-            warnings.simplefilter("ignore", FutureWarning)  # published networks use this format, although torch deprecates it
-            return torch.jit.load(path, map_location="cpu").eval()
+        # The networks of FID and FVD are published in this format, which torch deprecates. Its reader has no public name.
+        with warnings.catch_warnings(action="ignore", category=FutureWarning):
+            return torch.jit._serialization.load(path, map_location="cpu").eval()
     except CheckpointError:
         raise
     except Exception as error:  # torch.jit raises many kinds of errors for damaged archives

@@ -1,7 +1,5 @@
 """Generated pages of the documentation: the commands, the configurations, the original programs' flags, and the changelog."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 python examples/session.py runs/street labels.mkv
 """
 
-from __future__ import annotations
-
 import sys
 import time
 

@@ -3,8 +3,6 @@
 python examples/translate_folder.py runs/street clips results
 """
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -3,13 +3,9 @@
 Source: Sundaram, Brox, Keutzer, "Dense Point Trajectories by GPU-accelerated Large Displacement Optical Flow", ECCV 2010.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any, TypeVar
-
-Field = TypeVar("Field", bound=Any)
+from typing import Any
 
 REFERENCE_HEIGHT = 436
 """Rows of the frames for which the default `Tolerance` holds."""
@@ -27,7 +23,7 @@ class Tolerance:
     squared_pixels: float = 0.5
     relative: float = 0.01
 
-    def inconsistency(self, forward: Sequence[Field], returned: Sequence[Field]) -> Field:
+    def inconsistency[Field: Any](self, forward: Sequence[Field], returned: Sequence[Field]) -> Field:
         """|f + b|^2 / (relative (|f|^2 + |b|^2) + squared_pixels), which is above 1 where a pixel is occluded or its flow is wrong.
 
         Args:
@@ -38,6 +34,6 @@ class Tolerance:
         return missed / (self.relative * (_squared_length(forward) + _squared_length(returned)) + self.squared_pixels)
 
 
-def _squared_length(vectors: Sequence[Field]) -> Field:
+def _squared_length[Field: Any](vectors: Sequence[Field]) -> Field:
     dx, dy = vectors
     return dx * dx + dy * dy

@@ -3,8 +3,6 @@
 Source: Kroeger et al., "Fast Optical Flow using Dense Inverse Search", ECCV 2016, as OpenCV implements it.
 """
 
-from __future__ import annotations
-
 import threading
 from typing import Any
 

@@ -4,8 +4,6 @@ An engine is a callable (first, second) -> flow on batches. `create_engine` retu
 one. Every engine accepts images of any size (padded internally by replication) and is thread-safe.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 import threading

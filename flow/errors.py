@@ -1,7 +1,5 @@
 """Errors of the flow package."""
 
-from __future__ import annotations
-
 
 class FlowError(Exception):
     """An invalid flow file, pair of images, weights file or engine name. The message is one line for the user."""

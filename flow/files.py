@@ -3,8 +3,6 @@
 Files are validated on reading: the length must be exact, so truncated files are refused. All errors are raised as `FlowError`.
 """
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import os

@@ -1,7 +1,5 @@
 """Error measures against a ground truth, and losses for supervised and unsupervised training."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import torch

@@ -7,8 +7,6 @@ motion, the network first runs on half-size images if they are large enough. It 
 from the few cells at 1/32 in small training images.
 """
 
-from __future__ import annotations
-
 from contextlib import nullcontext
 from itertools import pairwise
 from typing import Any

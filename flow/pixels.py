@@ -1,7 +1,5 @@
 """Conversion between uint8 0..255 and float -1..1."""
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 

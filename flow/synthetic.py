@@ -8,8 +8,6 @@ for the first, so any smooth motion, even a non-invertible one, has exact flow a
 maps of renders) can be mixed in; their crops are augmented in the same way.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path

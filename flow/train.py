@@ -5,8 +5,6 @@ A run lives in a folder: `last.safetensors` (the complete state for resuming), `
 `log.jsonl`.
 """
 
-from __future__ import annotations
-
 import json
 import logging
 import math
@@ -349,7 +347,7 @@ def _read_log(folder: Path, step: int) -> list[str]:
         try:
             if json.loads(line)["step"] <= step:
                 lines.append(line)
-        except (ValueError, KeyError, TypeError, RecursionError):
+        except ValueError, KeyError, TypeError, RecursionError:
             continue
     return lines
 

@@ -3,8 +3,6 @@
 Everywhere: flow is float [N,2,H,W], pixels at its own resolution, (dx, dy), from the grid of a first image into a second.
 """
 
-from __future__ import annotations
-
 import math
 
 import torch

@@ -1,7 +1,5 @@
 """Headless Chromium, driven through a pipe by its DevTools protocol: enough to open a page, ask it things and press its buttons."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

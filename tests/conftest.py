@@ -1,7 +1,5 @@
 """Shared fixtures: where real data and parity files are, and one thread so that results do not depend on the machine."""
 
-from __future__ import annotations
-
 import functools
 import gc
 import json

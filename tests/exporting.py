@@ -1,7 +1,5 @@
 """Untrained models of every translator and kind of generator, small enough to be exported in tests and for tables."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A small real task for batches: it turns the bytes of a file around, and fails or dies where the file says so."""
 
-from __future__ import annotations
-
 import os
 import signal
 import time

@@ -5,8 +5,6 @@ Usage: killing.py FOLDER NUM_KILLS STEPS_PER_EPOCH KIND...: the kinds of transla
 the whole run, so over all its stages.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

@@ -3,8 +3,6 @@
 Weights and images come from formulas of their names, so the numbers do not depend on the order in which modules are built.
 """
 
-from __future__ import annotations
-
 import hashlib
 import weakref
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """A scene whose maps are known exactly: a textured wall that pans, with a pole and a box on it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import cv2

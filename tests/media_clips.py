@@ -1,7 +1,5 @@
 """Tiny real media files for the tests of vidgen.media, made on the fly, and file operations that fail on demand."""
 
-from __future__ import annotations
-
 import struct
 import zlib
 from collections.abc import Mapping, Sequence

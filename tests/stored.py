@@ -6,8 +6,6 @@
 `0.2/streets` has rendered photos, a street model and a smaller run of them, its frames, and the result of `street_retouching`.
 """
 
-from __future__ import annotations
-
 import contextlib
 import gzip
 import io

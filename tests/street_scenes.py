@@ -1,7 +1,5 @@
 """Small drives and libraries for the tests of streets."""
 
-from __future__ import annotations
-
 import functools
 
 import cv2

@@ -1,7 +1,5 @@
 """Simulated people: a study out of its page, and answers to it of known skill."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Foreign text (names and values from files) never commands a terminal and never forges a line."""
 
-from __future__ import annotations
-
 import logging
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """A tiny data set and a tiny run that trains in milliseconds a step, for tests of everything around the network."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

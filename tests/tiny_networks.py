@@ -1,7 +1,5 @@
 """Random weights in the layout of published networks, for tests."""
 
-from __future__ import annotations
-
 from importlib.metadata import distribution
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 A message states the location (file and key), the value found, and the expected one; `hint` suggests the next step.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 import unicodedata

@@ -8,19 +8,19 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, fields, replace
 from enum import IntEnum
-from typing import TYPE_CHECKING, Any, Literal, TypeAlias
+from typing import TYPE_CHECKING, Any, Literal
 
 if TYPE_CHECKING:  # declarations of inputs and stages do not need torch
     import torch
     from torch import Tensor, nn
 
-Size: TypeAlias = tuple[int, int]
+type Size = tuple[int, int]
 """(height, width) in pixels."""
 
-Losses: TypeAlias = "dict[str, Tensor]"
+type Losses = dict[str, Tensor]
 """Weighted scalars by name; the sum is minimized and each is logged."""
 
-FlowEstimator: TypeAlias = "Callable[[Tensor, Tensor], Tensor]"
+type FlowEstimator = Callable[[Tensor, Tensor], Tensor]
 """(current, previous), both [N,3,H,W] in -1..1 -> flow [N,2,H,W] in pixels, from the current grid into the previous frame."""
 
 DaylightName = Literal["day", "overcast", "dusk", "night"]

@@ -1,7 +1,5 @@
 """Plans that fit a time, and training on one image to such a plan."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

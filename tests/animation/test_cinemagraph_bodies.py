@@ -1,7 +1,5 @@
 """Blooms, lanterns and laundry are found, keep their shape, and swing before a background that stands."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import cv2

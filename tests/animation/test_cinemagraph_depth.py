@@ -1,7 +1,5 @@
 """Every photo gets a depth, through which the camera moves; and defaults do no harm to cups."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 import pytest

@@ -1,7 +1,5 @@
 """Sky and water of a photo move in a loop, and the rest stays still."""
 
-from __future__ import annotations
-
 import itertools
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A camera move is plain to see, grows with the motion, and keeps lines straight and outlines whole."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import cv2

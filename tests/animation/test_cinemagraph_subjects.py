@@ -1,7 +1,5 @@
 """The subject of a photo moves: it rocks, travels, steams or breathes, and the camera neither tears nor crops it."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 import skimage.data

@@ -1,7 +1,5 @@
 """Wind, flames and a moving camera in a photo; people and things keep their shape."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Images and clips from a single one, over patches and over trained models; input that is odd."""
 
-from __future__ import annotations
-
 import re
 from fractions import Fraction
 from pathlib import Path

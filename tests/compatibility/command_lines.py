@@ -6,8 +6,6 @@
 A line is recorded once, by the first release in which it works. Those that need a download or another line's result are left out.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -3,8 +3,6 @@
 `tests/fixtures/documented/names.txt` holds those of the latest release, and `python -m tests.compatibility.documented` writes it.
 """
 
-from __future__ import annotations
-
 import contextlib
 import importlib
 import inspect
@@ -101,7 +99,7 @@ def _python(names: Iterable[str]) -> Entries:
     for name in names:
         try:
             value = pkgutil.resolve_name(name)
-        except (ImportError, AttributeError):
+        except ImportError, AttributeError:
             continue
         if inspect.isclass(value):
             yield f"python {name}", _members(value)

@@ -3,8 +3,6 @@
 `tests/fixtures/stored/generators.tar.xz` was written by the code of commit 4f096df. All its pixels are generated.
 """
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import json

@@ -4,8 +4,6 @@
 generator that the model `street` had then, which learned from JAAD (Rasouli, Kotseruba and Tsotsos; CC BY 4.0).
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import shutil

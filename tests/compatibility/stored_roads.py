@@ -3,8 +3,6 @@
 `tests/fixtures/stored/roads` was written by the code of commit 097ee85. All its pixels are rendered.
 """
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import json

@@ -3,8 +3,6 @@
 `tests/fixtures/stored/weathers` was written by the code of commit 376cfb0. All its pixels are rendered.
 """
 
-from __future__ import annotations
-
 import contextlib
 import shutil
 import sys

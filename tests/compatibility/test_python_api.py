@@ -1,7 +1,5 @@
 """What `import vidgen` offers, and what it loads."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

@@ -1,7 +1,5 @@
 """What earlier releases stored opens whole: models give the same frames, runs resume, everything else is read."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import shutil

@@ -1,7 +1,5 @@
 """What streets, edits by words, rankings and the studio stored opens whole. How a street is rendered may change."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

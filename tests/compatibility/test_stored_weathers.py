@@ -1,7 +1,5 @@
 """Stored weathers, annotations, formulas of scores and fingerprinted maps open whole. How a street is rendered may change."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import zipfile

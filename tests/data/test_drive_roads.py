@@ -1,7 +1,5 @@
 """The roads of procedural drives: each shows what its name says, nobody collides, and old seeds keep their maps."""
 
-from __future__ import annotations
-
 import itertools
 from collections import defaultdict
 from pathlib import Path

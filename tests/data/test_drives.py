@@ -1,7 +1,5 @@
 """Procedural drives: their truth fits their maps, their traffic is possible, and the command writes them."""
 
-from __future__ import annotations
-
 import itertools
 import tracemalloc
 from dataclasses import replace

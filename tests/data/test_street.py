@@ -1,7 +1,5 @@
 """The procedural street: the same from the same seed, and exact in labels, instances, flow and occlusion."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import cv2

@@ -1,7 +1,5 @@
 """Steadied maps lose their flicker, and keep thin things, real changes and forward motion."""
 
-from __future__ import annotations
-
 import itertools
 
 import cv2

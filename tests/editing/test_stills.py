@@ -1,7 +1,5 @@
 """Edits of scenes: each does what its name says, exactly where it says, and leaves its input alone."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Generated images of classes are recognized, or not, by what real ones look like."""
 
-from __future__ import annotations
-
 import math
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What `vidgen evaluate` finds in videos with known faults, and how it says and shows that."""
 
-from __future__ import annotations
-
 import gc
 import json
 import sys

@@ -1,7 +1,5 @@
 """Findings at the ends of a video, and in files whose frames have times of their own."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from pathlib import Path
 

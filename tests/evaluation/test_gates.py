@@ -1,7 +1,5 @@
 """A quality gate tells a bad video from a metric that could not be computed."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """How scores name what they were measured on."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The look distance is the Fréchet distance of standardized features, whichever way the real frames are given."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The scores of label maps, depth and mattes: known values, the values of the authors' programs, and findings."""
 
-from __future__ import annotations
-
 import json
 import math
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The table of several models, and its files for a paper."""
 
-from __future__ import annotations
-
 import csv
 from functools import cache
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Segmenters, weights by path, one frame rate for all, and the schema: through the command and its function."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Objects that change their look are named, and those that only move, hide or pass through shade are not."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Each protocol gives the value of an independent computation, and scores say how they were measured."""
 
-from __future__ import annotations
-
 import json
 from itertools import pairwise
 from pathlib import Path
@@ -44,7 +42,7 @@ def test_full_size_equals_scikit_image_even_with_a_black_frame() -> None:
     report = evaluate(noisy, target=clean, protocol="full-size")
     settings = {"channel_axis": 2, "gaussian_weights": True, "use_sample_covariance": False}
     similarities = [structural_similarity(*frames, **settings) for frames in zip(clean, noisy, strict=True)]
-    assert report["psnr"] == pytest.approx(np.mean(list(map(peak_signal_noise_ratio, clean, noisy))), abs=1e-4)
+    assert report["psnr"] == pytest.approx(np.mean(list(map(peak_signal_noise_ratio, clean, noisy, strict=True))), abs=1e-4)
     assert report["ssim"] == pytest.approx(np.mean(similarities), abs=1e-4)
     assert "Measured at 61x401, the full size." in report.table()
 
@@ -53,7 +51,7 @@ def test_fidelity_is_that_of_the_full_frames_however_small_the_other_inputs_are(
     noisy, clean = pair(2, 320, 200)
     names = ["psnr", "ssim", "ssim_luma", "ms_ssim", "tpsnr", "tssim"]
     full = evaluate(noisy, target=clean, metrics=names, eval_height=None)
-    assert full["psnr"] == pytest.approx(np.mean(list(map(cv2.PSNR, noisy, clean))), abs=1e-4)
+    assert full["psnr"] == pytest.approx(np.mean(list(map(cv2.PSNR, noisy, clean, strict=True))), abs=1e-4)
     for options in {}, {"eval_height": 32}, {"source": clean[:, ::4, ::4]}:
         report = evaluate(noisy, target=clean, metrics=names, **options)
         assert [report[name] for name in names] == pytest.approx([full[name] for name in names])

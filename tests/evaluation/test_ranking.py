@@ -1,7 +1,5 @@
 """Rankings of folders as generators and benchmarks leave them."""
 
-from __future__ import annotations
-
 import csv
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Bars, cuts and scores come from one reading of a video."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The words of an answer agree with its scores."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 import skimage.data

@@ -1,7 +1,5 @@
 """The score of `vidgen evaluate`: what lowers it, what cannot raise it, and how videos are ranked by it."""
 
-from __future__ import annotations
-
 import functools
 import json
 from pathlib import Path

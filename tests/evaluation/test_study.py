@@ -1,7 +1,5 @@
 """Perceptual studies: pages that show what they say, and what answers of people of known skill come to."""
 
-from __future__ import annotations
-
 import json
 from fractions import Fraction
 from pathlib import Path

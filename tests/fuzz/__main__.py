@@ -8,8 +8,6 @@
 Files that make a reader fail are kept in tests/fuzz/crashes/KIND, where `tests/fuzz/test_readers.py` tries them again for good.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import signal

@@ -4,8 +4,6 @@ Whatever is done to such a file, its reader takes it or raises an error of `vidg
 little memory; caches never raise at all.
 """
 
-from __future__ import annotations
-
 import functools
 import hashlib
 import io

@@ -1,7 +1,5 @@
 """Damage to files: to their bytes, and to the values of the JSON that they hold."""
 
-from __future__ import annotations
-
 import json
 import random
 import struct
@@ -103,7 +101,7 @@ def _mutated_values(rng: random.Random, content: bytes) -> bytes | None:
 def _changed(rng: random.Random, text: bytes) -> bytes | None:
     try:
         value = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     for _ in range(rng.choice((1, 1, 1, 2, 4))):
         value = _with_change(rng, value)
@@ -115,7 +113,7 @@ def _with_change(rng: random.Random, value: Any) -> Any:
     if isinstance(value, str) and value[:1] in "{[" and rng.random() < 0.9:
         try:
             return json.dumps(_with_change(rng, json.loads(value)))
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             pass
     if isinstance(value, dict) and value and rng.random() < 0.85:
         name = "__metadata__" if "__metadata__" in value and rng.random() < 0.7 else rng.choice(list(value))

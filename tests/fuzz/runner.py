@@ -1,7 +1,5 @@
 """Gives files to a reader in a process of its own, which may die, hang or swell without harm to the one that watches."""
 
-from __future__ import annotations
-
 import gc
 import mmap
 import os

@@ -1,7 +1,5 @@
 """Damaged files of every kind: those that once made a reader fail, and a few new ones; `make fuzz` tries many."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Exported graphs give torch's frames, say all there is to know of themselves, and run without torch."""
 
-from __future__ import annotations
-
 import base64
 import json
 import re

@@ -1,7 +1,5 @@
 """The learned network of flow as an exported graph gives torch's flow at any size, and is left where it does not."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Styles: clusters of what was there, in a file that holds only numbers; an object keeps its style."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Points of people found by the graphs of a wheel that the user has fetched."""
 
-from __future__ import annotations
-
 import importlib.util
 import os
 import zipfile

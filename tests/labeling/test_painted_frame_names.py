@@ -1,7 +1,5 @@
 """Which frame a painted one is, what its classes are called, and where label maps go."""
 
-from __future__ import annotations
-
 import logging
 from pathlib import Path
 

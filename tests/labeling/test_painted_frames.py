@@ -1,7 +1,5 @@
 """Label maps of a clip from a few painted frames."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Sequence
 from fractions import Fraction

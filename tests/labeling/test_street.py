@@ -1,7 +1,5 @@
 """`vidgen label --street`. Quick tests label drawn streets with a network that reads their colors; long ones use the real one."""
 
-from __future__ import annotations
-
 import itertools
 import json
 import logging

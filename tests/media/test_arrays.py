@@ -1,7 +1,5 @@
 """Tensors, arrays and PIL images give the pixels of their files, or an error that names the argument to set."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

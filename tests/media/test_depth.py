@@ -1,7 +1,5 @@
 """Depth maps are read with their numbers, from every usual kind of file."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import av

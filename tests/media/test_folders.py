@@ -1,7 +1,5 @@
 """Which clips a folder of footage holds."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Sources and sinks of frames: what people may name, what they get, and what is left when something fails."""
 
-from __future__ import annotations
-
 import io
 import os
 import sys

@@ -1,7 +1,5 @@
 """Damaged, malicious and endless input, full disks and forks: nothing crashes, hangs, leaks or is shortened in silence."""
 
-from __future__ import annotations
-
 import gc
 import http.server
 import io

@@ -1,7 +1,5 @@
 """Images and label maps: what is read is what is stored, and nothing in a file crashes or fills the memory."""
 
-from __future__ import annotations
-
 import io
 import logging
 import os

@@ -1,7 +1,5 @@
 """An output that is replayed from its journal equals one that was written in one go."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Points that other programs found lie where they were found, whatever size of image, keys and names their files have."""
 
-from __future__ import annotations
-
 import json
 import logging
 from pathlib import Path

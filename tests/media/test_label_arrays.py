@@ -1,7 +1,5 @@
 """Label maps in NumPy's files."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

@@ -1,7 +1,5 @@
 """A label table is read as Windows, spreadsheets and annotation tools save it; a wrong cell is named with its line."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A label image says the same whatever way it is stored, and what cannot be told is refused or mentioned."""
 
-from __future__ import annotations
-
 import logging
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Label tables: what a value in a file means, and what is said when it means nothing."""
 
-from __future__ import annotations
-
 import json
 import pickle
 import tracemalloc

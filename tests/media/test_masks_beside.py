@@ -1,7 +1,5 @@
 """Photos and their masks in one folder, as Carvana, CamVid, Crack500, medical data and annotation tools store them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

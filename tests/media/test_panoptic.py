@@ -1,7 +1,5 @@
 """Maps that hold classes and objects together, as data sets publish them."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

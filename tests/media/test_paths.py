@@ -1,7 +1,5 @@
 """Names of files as people mean them."""
 
-from __future__ import annotations
-
 import io
 import os
 from fractions import Fraction

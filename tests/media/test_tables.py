@@ -1,7 +1,5 @@
 """Tables that spreadsheets open."""
 
-from __future__ import annotations
-
 import csv
 
 import pytest

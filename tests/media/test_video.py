@@ -1,7 +1,5 @@
 """Video files: every frame, time, color and sound that is stored comes out, and what is written reads back."""
 
-from __future__ import annotations
-
 import gc
 import hashlib
 import itertools

@@ -1,7 +1,5 @@
 """The metrics behave like other torchmetrics inside models, checkpoints and collections."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

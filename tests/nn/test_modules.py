@@ -1,7 +1,5 @@
 """The generator, the discriminators and the losses, as a training loop of one's own uses them."""
 
-from __future__ import annotations
-
 import copy
 from pathlib import Path
 

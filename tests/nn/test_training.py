@@ -1,7 +1,5 @@
 """The data set, the metrics, and the two examples that train with `vidgen.nn`."""
 
-from __future__ import annotations
-
 import multiprocessing
 import re
 import runpy

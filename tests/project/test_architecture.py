@@ -3,8 +3,6 @@
 `lint-imports` checks the floors, which pyproject.toml lists.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Every shipped configuration is valid, says how it is run, and has the published size where it is a published recipe."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

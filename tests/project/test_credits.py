@@ -1,7 +1,5 @@
 """`docs/credits.md` says where every image, clip and model of the project comes from."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

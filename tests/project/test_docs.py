@@ -1,7 +1,5 @@
 """The documentation: it builds without a warning, is complete, asks no other host for anything, and fits a telephone."""
 
-from __future__ import annotations
-
 import importlib.util
 import re
 import subprocess

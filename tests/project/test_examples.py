@@ -1,8 +1,6 @@
 """Every example of a help text, every command of the README and of the documentation, and every example script runs as it is
 written, on tiny data."""
 
-from __future__ import annotations
-
 import io
 import json
 import os

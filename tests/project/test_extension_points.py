@@ -1,7 +1,5 @@
 """A new translator and a new backend need no change of any existing file; a new discriminator fits into the shared adversary."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any

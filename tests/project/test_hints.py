@@ -1,7 +1,5 @@
 """Advice that messages give: every command, option, parameter, key and extra that a hint names is there, and following it works."""
 
-from __future__ import annotations
-
 import ast
 import importlib
 import inspect

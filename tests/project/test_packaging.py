@@ -1,7 +1,5 @@
 """What is installed: the lock, the console script, the wheel."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """The canvas of a street: surfaces, markings, shading and light."""
 
-from __future__ import annotations
-
 import itertools
 import tracemalloc
 from typing import get_args

@@ -1,7 +1,5 @@
 """Weather and light follow what a filmed frame shows."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

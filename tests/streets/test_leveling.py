@@ -1,7 +1,5 @@
 """Houses that lean in the footage stand upright in its look."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 import pytest

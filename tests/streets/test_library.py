@@ -1,7 +1,5 @@
 """Libraries of streets: their files, their fallback, their light, and what is chosen from them."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Street models from end to end: the included one, stored ones, trained ones, and the look of footage."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

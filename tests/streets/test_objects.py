@@ -1,7 +1,5 @@
 """Signs and poles on a canvas: where they stand, and how they are followed."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

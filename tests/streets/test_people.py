@@ -1,7 +1,5 @@
 """People and two-wheelers: how they are told apart, planned from silhouettes with known paths, and drawn."""
 
-from __future__ import annotations
-
 import itertools
 
 import cv2

@@ -1,7 +1,5 @@
 """Rigid vehicles: how they are planned from silhouettes with known poses, and how they are drawn."""
 
-from __future__ import annotations
-
 import itertools
 
 import cv2

@@ -1,7 +1,5 @@
 """The map of what stands still, on made-up streets whose camera is known."""
 
-from __future__ import annotations
-
 import functools
 import itertools
 from dataclasses import replace

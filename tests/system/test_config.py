@@ -1,7 +1,5 @@
 """Configuration files: what is read, what is refused, and what the user is told."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Threads: no more than a container may fill, as many as the user says, and asleep while they wait."""
 
-from __future__ import annotations
-
 import gc
 import os
 import re

@@ -1,7 +1,5 @@
 """Progress: nothing for a library, a bar on a terminal, a line a minute in a log; with rate and time left."""
 
-from __future__ import annotations
-
 import logging
 import os
 import pty

@@ -1,7 +1,5 @@
 """A command is a value: its options, help, JSON and batches follow from one class."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Threads beside the main one end with it, whenever it is interrupted."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

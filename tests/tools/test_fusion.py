@@ -1,7 +1,5 @@
 """Pairs to fuse, made from frames: what is in focus is the frame's own, and what is not takes no color across a sharp edge."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

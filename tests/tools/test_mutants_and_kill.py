@@ -1,7 +1,5 @@
 """The tools that test the tests: changes of the code, and jobs that are ended at random moments."""
 
-from __future__ import annotations
-
 import ast
 import json
 import random

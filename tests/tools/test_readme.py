@@ -1,7 +1,5 @@
 """The index of the tools."""
 
-from __future__ import annotations
-
 import re
 
 from tests.conftest import REPOSITORY

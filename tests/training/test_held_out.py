@@ -1,7 +1,5 @@
 """Held-out frames: they are measured where checkpoints are, training never sees them, and the best weights are kept."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Training in several processes on one or more machines: all end when one does, and any number of them goes on with the run."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

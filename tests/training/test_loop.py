@@ -1,7 +1,5 @@
 """Rules of the training loop on a translator of two numbers, and of which checkpoints stay."""
 
-from __future__ import annotations
-
 import math
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Muon: what is orthogonalized, that the rest is Adam's, and that a stored state goes on in the same bits."""
 
-from __future__ import annotations
-
 import pytest
 import torch
 from torch import Tensor, nn

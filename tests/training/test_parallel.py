@@ -1,7 +1,5 @@
 """What the processes of one training leave to each other: none changes the folder of a run that another still reads."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The published recipes read NVIDIA's folders, and all problems of a run are reported together."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import shutil

@@ -1,7 +1,5 @@
 """A configuration chosen for somebody's own clips."""
 
-from __future__ import annotations
-
 import json
 from fractions import Fraction
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Runs as a user meets them: killed, resumed, interrupted, doubled, damaged, moved; one process or two."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os
@@ -683,7 +681,7 @@ def test_a_fault_at_any_operation_of_a_checkpoint_leaves_the_old_or_the_new(
         failed = False
         try:
             _write(folder, 2)
-        except (OutputError, _Crash):
+        except OutputError, _Crash:
             failed = True
         monkeypatch.setattr(durable, "operations", durable.Operations())
         found = checkpoints.newest(folder)

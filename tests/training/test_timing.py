@@ -1,7 +1,5 @@
 """How long a schedule is taken to last, and how a time limit changes it while it runs."""
 
-from __future__ import annotations
-
 import itertools
 import time
 from dataclasses import replace

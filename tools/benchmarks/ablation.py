@@ -9,8 +9,6 @@ Prints a Markdown table, and writes a sheet with a row for each variant: first, 
 bottom.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

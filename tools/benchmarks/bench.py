@@ -22,8 +22,6 @@
 "plain" is the published network as its authors' code runs it: float32, standard memory layout, no autocast.
 """
 
-from __future__ import annotations
-
 import gc
 import json
 import os

@@ -23,8 +23,6 @@ The others have what is meant to move, what did change, a row and a column throu
 `subject_scores.py` describes the tables on pointing at subjects and on driving into streets.
 """
 
-from __future__ import annotations
-
 import argparse
 import itertools
 import json

@@ -3,8 +3,6 @@
 python tools/benchmarks/bench_answers.py
 """
 
-from __future__ import annotations
-
 import resource
 import statistics
 import subprocess

@@ -8,8 +8,6 @@ The rows differ in how threads wait for each other. They take turns, and the med
 of an undisturbed frame if the cores are divided evenly among the processes. The busy processes end with the measurement.
 """
 
-from __future__ import annotations
-
 import itertools
 import json
 import os

@@ -17,8 +17,6 @@ The third to fifth are measured only if the camera moves. Each photo gets a shee
 consecutive crops of the outline at which they agree least.
 """
 
-from __future__ import annotations
-
 import argparse
 import itertools
 import os

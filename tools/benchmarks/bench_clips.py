@@ -10,8 +10,6 @@ It prints a table, and writes a sheet per result: a frame of the clip and three 
 slices through time. Trained models stay in vidgen's cache, and are used again. Seconds are CPU seconds.
 """
 
-from __future__ import annotations
-
 import argparse
 import re
 import resource

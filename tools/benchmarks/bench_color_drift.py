@@ -6,8 +6,6 @@ Each clip must be steady footage of one scene. A copy gets the fault of a colori
 and change back, and all colors flicker. The table has the mean distance of the colors from the clip's in CIELAB, without lightness.
 """
 
-from __future__ import annotations
-
 import argparse
 import tempfile
 from fractions import Fraction

@@ -9,8 +9,6 @@ The ablations all start from the model of the pixel loss, and learn texture for 
 Each scene gets a sheet of eight consecutive crops, in rows: input, pixel loss, the first row with texture, and target.
 """
 
-from __future__ import annotations
-
 import argparse
 import functools
 import itertools

@@ -8,8 +8,6 @@ Every third prompt and every third real clip are held out. docs/benchmarks.md sa
 FOOTAGE is further real video, in which only false alarms are counted.
 """
 
-from __future__ import annotations
-
 import csv
 import tempfile
 from collections.abc import Callable, Iterator, Sequence

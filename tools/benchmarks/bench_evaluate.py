@@ -11,8 +11,6 @@ clip; "warm" has measured another output of the same clip before. Compare proces
 elapsed seconds otherwise.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import resource

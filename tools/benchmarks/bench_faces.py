@@ -7,8 +7,6 @@ upright person is taken to be the middle of their top. The time is that of one t
 new FOLDER.
 """
 
-from __future__ import annotations
-
 import argparse
 import itertools
 import shutil

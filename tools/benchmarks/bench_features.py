@@ -7,8 +7,6 @@ training has seen: the distance is 1 minus the mean cosine of patches at the sam
 Trainings are shortened; OUT gets their last frames.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import tempfile

@@ -8,8 +8,6 @@ The cost depends on the maps: give some from the training clip, some that follow
 video is not timed. The ways take turns, and medians are printed.
 """
 
-from __future__ import annotations
-
 import signal
 import sys
 import time

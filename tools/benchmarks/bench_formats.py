@@ -6,8 +6,6 @@ Each copies a clip into a new one with the same settings. PyAV alone converts to
 The check is the further pass by which commands find a damaged video before their own work.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import tempfile

@@ -7,8 +7,6 @@ Each command runs once to fill the caches. The versions run at the same time, so
 fastest run counts. A short run makes one frame or step, and a long one tells what each further one costs. It needs Linux or macOS.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -6,8 +6,6 @@ DATA holds davis/NAME/clip.mp4. The scores are those of `bench_paired.py`, over 
 its saved model alone. The time is that of the whole command on one thread. Results in the output folder are used again.
 """
 
-from __future__ import annotations
-
 import argparse
 import resource
 import sys

@@ -6,8 +6,6 @@ The maps of labeled clips are spoiled in several ways, and also drawn roughly, w
     python tools/benchmarks/bench_label_checks.py DATA --clips judged
 """
 
-from __future__ import annotations
-
 import argparse
 from collections import Counter
 from collections.abc import Callable, Iterator

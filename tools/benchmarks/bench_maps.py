@@ -6,8 +6,6 @@ Steadiness is measured with the learned flow, which the filter does not use. A t
 designed. DATA has the folders cityscapes_drives, camvid, depth_clips and davis.
 """
 
-from __future__ import annotations
-
 import argparse
 import itertools
 import tempfile

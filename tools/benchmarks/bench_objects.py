@@ -8,8 +8,6 @@ passer-by. PSNR is taken in the hole, and apart where the hole hid the passer-by
 the passer-by's pixels outside the hole that change visibly.
 """
 
-from __future__ import annotations
-
 import argparse
 import functools
 import itertools

@@ -7,8 +7,6 @@ and there are four for each clip. Nothing is pasted from stored footage. The coc
 WORK also gets a sheet for each clip, with three consecutive frames of each row.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -6,8 +6,6 @@ DATA holds cityscapes_drives/{images,labels}, camvid_stills/, carla/drive/{rgb,l
 It downloads DETR and DINOv2. The part `look` also reads carla/{hood,hood_rgb}, and needs a --model fine-tuned on Cityscapes.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from fractions import Fraction

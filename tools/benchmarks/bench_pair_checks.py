@@ -7,8 +7,6 @@ every third clip is only `judged`. With --frames, the time and memory of surveyi
     python tools/benchmarks/bench_pair_checks.py DATA --frames 10000
 """
 
-from __future__ import annotations
-
 import argparse
 import itertools
 import os

@@ -9,8 +9,6 @@ Whatever is in the output folder already is used again, so delete a task's `vidg
 Each task gets a sheet of eight consecutive frames, in rows: input, best baseline, vidgen and target.
 """
 
-from __future__ import annotations
-
 import argparse
 import subprocess
 import sys

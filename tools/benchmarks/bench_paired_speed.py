@@ -8,8 +8,6 @@ decoding and encoding, but not the start. `--before` measures another checkout i
 takes turns with the plain U-Net of `bench_paired.py` on the same frames. The machine should be idle.
 """
 
-from __future__ import annotations
-
 import argparse
 import itertools
 import statistics

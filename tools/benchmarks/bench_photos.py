@@ -5,8 +5,6 @@
 The photos are repeated as often as needed. A first run of one photo loads the networks, and is not counted.
 """
 
-from __future__ import annotations
-
 import argparse
 import itertools
 import os

@@ -9,8 +9,6 @@ constant of vidgen.streets.planning has another value within its module.
 No score sees a kink in a line, a roof, or which cars count as parked. Look at the frames too before you delete a rule.
 """
 
-from __future__ import annotations
-
 import argparse
 import itertools
 from collections.abc import Iterator, Sequence

@@ -10,8 +10,6 @@ All times are CPU seconds. The two versions run at the same time, so that other 
     floor            `speed_floor.py`, which only starts torch, reads and writes the video, and for some features estimates flow
 """
 
-from __future__ import annotations
-
 import itertools
 import json
 import multiprocessing

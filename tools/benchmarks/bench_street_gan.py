@@ -8,8 +8,6 @@
 split is read. No instance maps are given to the models. Look distances can only be compared within one part of the table.
 """
 
-from __future__ import annotations
-
 import argparse
 import functools
 import itertools

@@ -6,8 +6,6 @@ The data set is one of `vidgen data drive --pairs`. All runs make the same updat
 split. Two complete runs show how much of a difference is chance. The same command resumes the runs.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 from collections.abc import Callable

@@ -8,8 +8,6 @@ needs a core to itself. They are measured on its last quarter. The frames in bet
 Other models are only fine-tuned: `street-hd` cannot learn its geometry from a filmed drive.
 """
 
-from __future__ import annotations
-
 import argparse
 import shutil
 from pathlib import Path

@@ -20,8 +20,6 @@ lasting, labels, speed and sizes. The parts are:
     sizes       the same at half and at twice the size, and `vidgen live`
 """
 
-from __future__ import annotations
-
 import argparse
 import functools
 import json

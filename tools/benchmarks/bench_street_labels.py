@@ -12,8 +12,6 @@ are a number for each object and 255 elsewhere, as in the vid2vid release.
 - CPU: seconds per frame, and in passes of DINOv2 over one frame.
 """
 
-from __future__ import annotations
-
 import argparse
 import time
 from collections import Counter

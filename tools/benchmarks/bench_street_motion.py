@@ -15,8 +15,6 @@ It scores canvases of 512 columns, before the generator and without instance map
     depth                   the median relative error.
 """
 
-from __future__ import annotations
-
 import argparse
 import itertools
 import os

@@ -9,8 +9,6 @@ the process settings of the command line; loading the model is not counted. The 
 A video of `vidgen data drive` is translated as it is, with its scene file.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import statistics

@@ -9,8 +9,6 @@ images/, only sheets are made. The score "objects" needs the package timm. The l
 and can only be compared at the same number of frames.
 """
 
-from __future__ import annotations
-
 import argparse
 import copy
 import inspect
@@ -135,7 +133,7 @@ def translate_all(model: vidgen.Model, maps: list[tuple[np.ndarray, np.ndarray |
 def translated_by(checkout: Path, model: str, drives: list[Drive], seed: int, **options: str) -> list[Result]:
     """`translate_all` by another version of vidgen."""
     program = (
-        "from __future__ import annotations\nimport sys, time, vidgen, numpy as np\nfrom unittest.mock import patch\n"
+        "import sys, time, vidgen, numpy as np\nfrom unittest.mock import patch\n"
         f"{inspect.getsource(translated)}\n{inspect.getsource(translate_all)}\n"
         f"files = [np.load(f'{{index}}.npz') for index in range({len(drives)})]\n"
         "maps = [(file['classes'], file.get('instances')) for file in files]\n"

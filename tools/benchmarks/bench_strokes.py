@@ -9,8 +9,6 @@ painting. Flicker is the mean change along the clip's flow, and detail is what a
 The time is that of the whole command on one thread. Results in the output folder are used again.
 """
 
-from __future__ import annotations
-
 import argparse
 import itertools
 import sys

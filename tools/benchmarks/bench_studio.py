@@ -8,8 +8,6 @@
 Every page sends a stroke, waits for the image of its newest map, and pauses briefly, like a person who draws.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import re

@@ -8,8 +8,6 @@ of the frames.
 Source: Perazzi et al., "A Benchmark Dataset and Evaluation Methodology for Video Object Segmentation", CVPR 2016.
 """
 
-from __future__ import annotations
-
 import itertools
 import tempfile
 import time

@@ -11,8 +11,6 @@ Labels, photos, features and scores are kept in the output folder, so the same c
 delete the subfolders of its rows.
 """
 
-from __future__ import annotations
-
 import argparse
 import functools
 import json

@@ -6,8 +6,6 @@ DATA holds stuttgart/{labels,instances}, carla/junction.mp4 with junction_cosmos
 download, and cityscapes_drives/labels. It needs pycocotools, and downloads DINOv2.
 """
 
-from __future__ import annotations
-
 import argparse
 import itertools
 import tempfile

@@ -5,8 +5,6 @@
 Source: Litwinowicz, "Processing Images and Video for an Impressionist Effect", SIGGRAPH 1997, in layers from coarse to fine.
 """
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

@@ -6,8 +6,6 @@
 The whole video is held in memory. The same input gives the same output.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from itertools import accumulate
 from pathlib import Path

@@ -7,8 +7,6 @@ every edit with both models, and measures both on the pair after smooth random d
 training. Writes sheet.png and scores.json.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

@@ -12,8 +12,6 @@ since a clip in which little moves is easy. Writes scores.json and sheet.png. Ru
 Source: Vinker et al., "Image Shape Manipulation from a Single Augmented Training Sample" (DeepSIM), ICCV 2021, section 4.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Sequence
 from pathlib import Path

@@ -3,8 +3,6 @@
 Leaving out frames makes motion faster and adds no fault, so the right answers are known without raters.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import corrupt

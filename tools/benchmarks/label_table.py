@@ -7,8 +7,6 @@ Frames count from 0. Only frames that were not painted are scored, over the clas
 class that the painted frames do not show has an IoU of 0, which limits the mIoU: see the column "at most".
 """
 
-from __future__ import annotations
-
 import argparse
 import logging
 import resource

@@ -11,8 +11,6 @@ instance maps. For DRIVE-backward.mp4, it got the maps in reverse order, and see
 To measure another version of vidgen, put it first on PYTHONPATH.
 """
 
-from __future__ import annotations
-
 import csv
 import tempfile
 import time

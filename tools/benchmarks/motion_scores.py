@@ -1,7 +1,5 @@
 """Scores how the canvases of a drive hold together in motion, for bench_street_motion.py."""
 
-from __future__ import annotations
-
 import itertools
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Sequence

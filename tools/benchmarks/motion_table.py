@@ -1,7 +1,5 @@
 """Counts the findings of missing and wrong motion in filmed drives with label maps, for tools/benchmarks/sensitivity.py."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator
 from pathlib import Path

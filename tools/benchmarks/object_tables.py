@@ -1,7 +1,5 @@
 """How often `vidgen evaluate` names the object that changes, and how often a real one; used by sensitivity.py."""
 
-from __future__ import annotations
-
 import tempfile
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """The four scores of a generated video that only count together, since a frozen or a blurred one is steady too."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import pairwise
 from typing import NamedTuple

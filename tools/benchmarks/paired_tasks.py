@@ -7,8 +7,6 @@ As a command, it applies one of the filters to a clip, which gives pairs to try 
     python tools/benchmarks/paired_tasks.py dark CLIP dark/
 """
 
-from __future__ import annotations
-
 import argparse
 import io
 import subprocess

@@ -1,7 +1,5 @@
 """The baseline for paired video: a plain U-Net that translates each frame alone, trained for a given CPU time."""
 
-from __future__ import annotations
-
 import math
 import time
 

@@ -1,7 +1,5 @@
 """Compares the plans of a drive with what is known about it, for bench_planning.py. All scores are errors: lower is better."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass, field

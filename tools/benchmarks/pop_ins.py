@@ -1,7 +1,5 @@
 """Plants objects that appear or vanish in real clips, for the table `pops` of sensitivity.py."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """How well scores agree with people's ratings of videos; used by sensitivity.py."""
 
-from __future__ import annotations
-
 import csv
 from collections.abc import Sequence
 from pathlib import Path

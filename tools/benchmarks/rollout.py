@@ -5,8 +5,6 @@
 The label clip is played back and forth until there are enough frames. Prints a table and draws the curves.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator
 from pathlib import Path

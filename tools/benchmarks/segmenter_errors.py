@@ -3,8 +3,6 @@
 Each kind of error lies where a smooth random field exceeds a threshold, so it covers a patch of the frame for a few frames.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from statistics import NormalDist
 

@@ -9,8 +9,6 @@ steadiness/clean/NAME.mp4, cityscapes_drives, camvid, and rated/ratings.csv with
 tables download DINOv2.
 """
 
-from __future__ import annotations
-
 import functools
 import sys
 import tempfile

@@ -7,8 +7,6 @@ The images have their usual names: balloons, birds, 33039_LR, lightning1, edit/t
 Models are stored in OUT/models.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import logging

@@ -3,8 +3,6 @@
 python tools/benchmarks/speed_floor.py VIDEO [--flow] [--no-write]
 """
 
-from __future__ import annotations
-
 import argparse
 import importlib
 import io

@@ -3,8 +3,6 @@
 python tools/benchmarks/street_hd_videos.py MODEL MAPS.npz RESULT.npz
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager

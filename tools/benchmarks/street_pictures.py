@@ -7,8 +7,6 @@ its way; crops of canvas, frame and real frame at three times the size; a slice 
 around the largest warping error.
 """
 
-from __future__ import annotations
-
 import argparse
 from collections import defaultdict
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The scores of a generated drive against the real one, for bench_streets.py. Videos are uint8 [T,H,W,3]."""
 
-from __future__ import annotations
-
 import functools
 import itertools
 from collections.abc import Iterable, Iterator, Sequence

@@ -5,8 +5,6 @@ python tools/benchmarks/street_tracks.py --strips LABELS [INSTANCES]     each ne
 python tools/benchmarks/street_tracks.py --memory 3000                   the peak memory along a long drive
 """
 
-from __future__ import annotations
-
 import argparse
 import itertools
 import time

@@ -1,7 +1,5 @@
 """Scores the ground truth that a street model writes, for bench_street_hd.py. Label maps are Cityscapes' ids [T,H,W]."""
 
-from __future__ import annotations
-
 import itertools
 import json
 from pathlib import Path

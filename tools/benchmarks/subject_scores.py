@@ -13,8 +13,6 @@ drives of Cityscapes in the vid2vid release, in folders such as `images/aachen0`
 Each sheet has the two frames that differ most, and a row and a column of the subject through time.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator, Sequence
 from pathlib import Path

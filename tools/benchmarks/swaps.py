@@ -1,7 +1,5 @@
 """Streets in which known vehicles change their paint or their model at a known time; used by object_tables.py."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Compare a loop with a clip in which things sway, for `bench_animate.py`."""
 
-from __future__ import annotations
-
 import itertools
 import sys
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 Each cell near the middle of a vehicle predicts a score, and its distances to the four sides of the box.
 """
 
-from __future__ import annotations
-
 import contextlib
 import copy
 import io

@@ -6,8 +6,6 @@ FLOWERS has a folder of close-ups for each species, and PHOTOS is the folder of 
 among the plants that the first head sees, a bloom is salient and not green, and leaves are green. CACHE keeps features.
 """
 
-from __future__ import annotations
-
 import argparse
 import zlib
 from collections.abc import Iterator

@@ -6,8 +6,6 @@ They learn one after the other, from generated label maps with exact motion, who
 WORK keeps the state of the training, so the same command resumes it.
 """
 
-from __future__ import annotations
-
 import argparse
 import functools
 from collections.abc import Callable

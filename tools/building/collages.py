@@ -5,8 +5,6 @@
 Both are folders of photos. Half of the clips have a still camera. A class is a color, and is named after it.
 """
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

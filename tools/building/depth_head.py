@@ -7,8 +7,6 @@ in depth_head.txt, from collages on those photos, from close-ups of flowers, and
 CACHE keeps the features, and the labels as images to look at. The script prints how well held-out photos are predicted.
 """
 
-from __future__ import annotations
-
 import argparse
 import functools
 import zlib

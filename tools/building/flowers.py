@@ -5,8 +5,6 @@ python tools/building/flowers.py sheet flowers -o out                        out
 vidgen class-scores out/generated --real DATA/photos
 """
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Callable, Iterator
 from pathlib import Path

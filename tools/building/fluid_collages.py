@@ -4,8 +4,6 @@ Few freely licensed photos show these. DINOv2 sees a drawn flame much as a real 
 The numbers in this file only set how varied the drawings are; lengths are in pixels of a collage.
 """
 
-from __future__ import annotations
-
 import string
 from collections.abc import Sequence
 from dataclasses import dataclass

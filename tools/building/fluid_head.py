@@ -6,8 +6,6 @@ PHOTOS is a folder with the images that head.md beside that file names. SAM 2.1 
 fluid_head.txt, and fluid_collages.py makes collages of them. CACHE keeps features, and the labels as images to look at.
 """
 
-from __future__ import annotations
-
 import argparse
 import functools
 import zlib

@@ -10,8 +10,6 @@ the original frame. The last frames are held out, after a gap. `score` fuses the
 average, and the locally sharper of the two, and writes sheet.png (source, source2, fused, ground truth) and scores.json.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -6,8 +6,6 @@ Shots from all over each clip in ROADS and its folders are labeled in the classe
 held_out/, and the others to train/.
 """
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

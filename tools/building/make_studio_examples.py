@@ -4,8 +4,6 @@ python tools/building/make_studio_examples.py  # all of them, into vidgen/data/e
 python tools/building/make_studio_examples.py --only covers
 """
 
-from __future__ import annotations
-
 import argparse
 import tempfile
 from collections.abc import Iterable, Sequence

@@ -1,7 +1,5 @@
 """Short clips of label maps with their exact motion: generated drives, and shapes that move in front of each other."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import NamedTuple
 

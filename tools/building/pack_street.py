@@ -7,8 +7,6 @@ generator is taken. An earlier result in place of the library keeps its own, for
 textures and its learned flow, which add nothing measurable.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 from collections.abc import Iterator

@@ -6,8 +6,6 @@
 The picture of the report needs Chromium.
 """
 
-from __future__ import annotations
-
 import argparse
 import re
 import shlex

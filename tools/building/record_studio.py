@@ -8,8 +8,6 @@ saved; the default places suit the red car of vidgen/data/drive/drive.mp4. Waiti
 not show.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

@@ -5,8 +5,6 @@ Lengths are in radii of the vessel, y points up, and the table is the plane y = 
 Source: Hart, "Sphere Tracing", The Visual Computer 1996.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 

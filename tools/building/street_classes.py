@@ -4,8 +4,6 @@ python tools/building/street_classes.py data/things  # photos/CLASS/*.png and sk
 python tools/building/street_classes.py data/things --num-streets 40 --size 32
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path

@@ -9,8 +9,6 @@ PHOTOS show water and rooms, which it would otherwise take for roads; the head's
 What the pretrained networks compute is kept in the cache, so a second run only trains.
 """
 
-from __future__ import annotations
-
 import argparse
 import time
 from collections.abc import Iterable

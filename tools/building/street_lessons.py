@@ -4,8 +4,6 @@ Renders have exact labels. Footage is labeled only in part, so a lesson says for
 unlabeled pixel of a dash camera is anything but the hood. DETR finds the objects, and SAM 2.1 outlines them.
 """
 
-from __future__ import annotations
-
 import functools
 import hashlib
 import itertools

@@ -3,8 +3,6 @@
 python tools/building/street_renders.py -o data/renders
 """
 
-from __future__ import annotations
-
 import argparse
 import itertools
 import json

@@ -1,7 +1,5 @@
 """Render what is not yet kept in the work folder, then develop all renderings into the library."""
 
-from __future__ import annotations
-
 import argparse
 import functools
 import json

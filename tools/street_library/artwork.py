@@ -1,7 +1,5 @@
 """What is drawn rather than modeled: rooms behind windows, shop displays, signboards, posters and graffiti."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

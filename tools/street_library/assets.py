@@ -1,7 +1,5 @@
 """The models, photo textures and fonts that are taken from Debian's packages, and their credits."""
 
-from __future__ import annotations
-
 import functools
 import subprocess
 import zipfile

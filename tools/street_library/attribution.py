@@ -1,7 +1,5 @@
 """The credits of everything in the pictures that is not procedural."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from street_library.artwork import goods

@@ -3,8 +3,6 @@
 Triangles are arrays [N,3,C] whose corners have a position and a normal, and then any other values. z points up.
 """
 
-from __future__ import annotations
-
 import numpy as np
 from embreex.mesh_construction import TriangleMesh
 from embreex.rtcore_scene import EmbreeScene

@@ -1,7 +1,5 @@
 """Garden walls and fences, which run along x from 0 with their front in the plane y = 0."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from street_library.classes import Label

@@ -3,8 +3,6 @@
 A facade runs along x from 0 to its width in the plane y = 0. What projects toward the street has a negative y.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from itertools import pairwise
 

@@ -1,7 +1,5 @@
 """Signs, traffic lights and poles, each rendered alone from several sides, amid the panorama of a street."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import partial

@@ -1,7 +1,5 @@
 """What a camera makes of the light: haze, lens, tone curve and sharpening; and the grading of each class to real footage."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 import cv2

@@ -4,8 +4,6 @@ The image plane is parallel to the front. A camera that stands far to one side t
 with the reveals, balconies and reflections that a driver sees. The measures are those of `vidgen.streets.library.town`.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace

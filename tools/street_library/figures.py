@@ -1,7 +1,5 @@
 """Exports pedestrians, riders and two-wheelers as meshes with key frames; `vidgen.streets.library.figures` describes the file."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path

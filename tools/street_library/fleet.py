@@ -1,7 +1,5 @@
 """Exports cars, trucks, buses and the tram as meshes; `vidgen.streets.library.fleet` describes the file."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

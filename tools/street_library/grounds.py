@@ -1,7 +1,5 @@
 """Asphalt, paving and grass from above, as factors float32 [H,W] on their color. They repeat, and the road runs along a column."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import cv2

@@ -4,8 +4,6 @@ Lengths are in meters: x points to the right, y along the street and z up. Thing
 Colors are linear reflectances.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Trees, bushes, hedges and grass, made of single leaves."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from street_library.classes import Label

@@ -4,8 +4,6 @@ Joints lie at fixed shares of the body's height. A limb is found as a connected 
 the x axis. Its vertices follow by an angle that rises smoothly across the joint.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

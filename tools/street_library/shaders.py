@@ -1,7 +1,5 @@
 """Node graphs of Blender's materials."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import bpy

@@ -1,7 +1,5 @@
 """Traffic signs, traffic lights and poles."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The one daylight of the library: the light that a bright overcast sky sheds, and the clouds that a camera sees in it."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -1,7 +1,5 @@
 """Blender's scene: what stands in it, its light and camera, and the path tracer."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Whole streets: a straight road along y, what lines each of its sides, and what closes the view."""
 
-from __future__ import annotations
-
 import functools
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The materials that all streets share."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Procedural textures: factors float32 [H,W,3] near 1 by which a surface's color varies. They repeat without a seam."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 from scipy import fft

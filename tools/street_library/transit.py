@@ -1,7 +1,5 @@
 """The procedural parts of public transport: a tram, and the rear of the city bus."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from street_library import artwork

@@ -12,8 +12,6 @@ twice. Since the clips are copies of 32 originals, the undisturbed run only proc
 disk can be mounted, it is full for a while, and clips that fail for that reason are done by one more start.
 """
 
-from __future__ import annotations
-
 import hashlib
 import heapq
 import json

@@ -10,8 +10,6 @@ the others are means over two frames, which decide whether a backend is used. Mo
 reason.
 """
 
-from __future__ import annotations
-
 import json
 import signal
 import sys

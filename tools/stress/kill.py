@@ -11,8 +11,6 @@ torch, so that a trial takes seconds. That includes trainings with two processes
 reaches one of them or both, and the other one must end by itself.
 """
 
-from __future__ import annotations
-
 import faulthandler
 import hashlib
 import json

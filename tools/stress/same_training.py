@@ -8,8 +8,6 @@ processes, with one thread and fp32; a commit is checked out into a temporary wo
 differs.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

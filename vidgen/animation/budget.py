@@ -1,7 +1,5 @@
 """Fits the size of a single-image model and its steps per scale to a time budget, measured on this machine."""
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Iterator

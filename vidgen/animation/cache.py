@@ -1,7 +1,5 @@
 """The cache of models of one image or clip. Each holds a copy of what it has learned."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import logging

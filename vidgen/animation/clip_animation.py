@@ -1,7 +1,5 @@
 """Animations that start from a clip: its loop, variations by patches or a trained model, and a photo that moves like it."""
 
-from __future__ import annotations
-
 import itertools
 import logging
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Plays a clip as a loop, with the frame times and the colors that it has. `looping` finds the seam."""
 
-from __future__ import annotations
-
 import functools
 import itertools
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """New clips made of the space-time patches of a short one."""
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Input images: reading, minimum size, masks, and pasting parts back."""
 
-from __future__ import annotations
-
 import hashlib
 import logging
 import math

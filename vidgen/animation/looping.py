@@ -6,8 +6,6 @@ its end morphs into its start along the optical flow. If that would show a ghost
 Source: Schödl et al., "Video Textures", SIGGRAPH 2000.
 """
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """What a source holds beyond plain colors, which only some kinds of animation keep."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

@@ -4,8 +4,6 @@ Images are uint8 [H,W,3], or [H,W,4] if the original has transparent parts and t
 Scales count from 0, the coarsest; starting at a finer one keeps more of the initial layout.
 """
 
-from __future__ import annotations
-
 import itertools
 import logging
 import math

@@ -1,7 +1,5 @@
 """Options shared by all single-image applications: the method, and the motion of animations."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass

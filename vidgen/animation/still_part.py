@@ -3,8 +3,6 @@
 The frozen frame is the first one, or the first after a fade. Masks and clicks refer to it.
 """
 
-from __future__ import annotations
-
 import itertools
 import logging
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Trains a model on one image within a time budget."""
 
-from __future__ import annotations
-
 import logging
 import time
 from collections.abc import Mapping, Sequence

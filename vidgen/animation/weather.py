@@ -1,7 +1,5 @@
 """Rain or snow in front of an animation. It loops with the animation's length."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from dataclasses import replace

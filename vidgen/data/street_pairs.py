@@ -1,7 +1,5 @@
 """Pairs of street frames with exact flow, to train and evaluate flow estimators: as images, label maps and line art."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Edits a folder of photos of several sizes, which cannot be one clip, photo by photo."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What can take the place of a clip's background: a blur of it, a color, an image or another clip."""
 
-from __future__ import annotations
-
 import functools
 import os
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The objects of panoptic and color-coded maps, as edits read and write them."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from vidgen.errors import InputError

@@ -3,8 +3,6 @@
 The latter are a cache. They serve only the same words on the same clip, so no edit changes what a later one means.
 """
 
-from __future__ import annotations
-
 import functools
 import itertools
 import logging

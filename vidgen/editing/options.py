@@ -1,7 +1,5 @@
 """The options that describe an edit; `parsing` reads them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Annotated, ClassVar

@@ -1,7 +1,5 @@
 """Several label maps of one clip as one. Objects may overlap, as a face does a person, so each overlap is a class of its own."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

@@ -1,7 +1,5 @@
 """An edit from text, such as `bird:60,0@2s`, for a clip or a single label map."""
 
-from __future__ import annotations
-
 import logging
 import math
 import re

@@ -1,7 +1,5 @@
 """A model as the generator of a renderer."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from vidgen.errors import InputError

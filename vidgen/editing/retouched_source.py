@@ -1,7 +1,5 @@
 """A clip with its objects hidden or moved, also in the highlights, deep bits and alpha that a result takes from it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """What can be painted, as masks of a (height, width)."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Sequence
 

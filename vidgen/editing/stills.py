@@ -3,8 +3,6 @@
 Source: the editing abilities of pix2pixHD (Wang et al., CVPR 2018, section 4.2).
 """
 
-from __future__ import annotations
-
 import functools
 from dataclasses import dataclass, replace
 from typing import NoReturn

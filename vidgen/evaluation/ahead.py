@@ -1,7 +1,5 @@
 """Slow functions of frames, computed by several threads before their results are needed."""
 
-from __future__ import annotations
-
 import threading
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -9,16 +7,13 @@ from concurrent.futures import CancelledError, Executor, Future, ThreadPoolExecu
 from contextlib import contextmanager
 from contextvars import copy_context
 from functools import partial
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 import cv2
 import torch
 from torch import Tensor
 
 from vidgen.system import blas, progress
-
-T = TypeVar("T")
-R = TypeVar("R")
 
 
 @contextmanager
@@ -45,7 +40,7 @@ def workers(most: int | None = None) -> Iterator[Executor | None]:
 
 
 @contextmanager
-def side_by_side(work: Callable[[T], R], items: Sequence[T], most: int) -> Iterator[list[Callable[[], R]]]:
+def side_by_side[T, R](work: Callable[[T], R], items: Sequence[T], most: int) -> Iterator[list[Callable[[], R]]]:
     """Work on several items at once, in `workers`; gives a function for each item that waits for its result.
 
     Leaving the context ends the work at its next report of progress, so an error or an interrupt does not wait for long videos.
@@ -71,7 +66,7 @@ def side_by_side(work: Callable[[T], R], items: Sequence[T], most: int) -> Itera
             has_ended.set()
 
 
-class Ahead(Generic[R]):
+class Ahead[R]:
     """A function of frames that can be started before its result is needed; call it like the function itself."""
 
     def __init__(self, work: Callable[..., R], pool: Executor | None) -> None:
@@ -88,7 +83,7 @@ class Ahead(Generic[R]):
         return self._work(*frames) if begun is None else begun[1].result()
 
 
-def look_ahead(items: Iterable[T], begin: Callable[[T], Any], depth: int) -> Iterator[T]:
+def look_ahead[T](items: Iterable[T], begin: Callable[[T], Any], depth: int) -> Iterator[T]:
     """Yield the items, calling `begin` for each of them `depth` items ahead."""
     waiting: deque[T] = deque()
     for item in items:

@@ -1,7 +1,5 @@
 """What each metric needs, and where its weights are published. Does not import torch, so lists and usage errors are quick."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Folders of generated images, one per class, compared with real ones: recognition, diversity, Inception Score and FID."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 from pathlib import Path

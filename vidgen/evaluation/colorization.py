@@ -4,8 +4,6 @@ Sources: Liu et al., "Temporally Consistent Video Colorization with Deep Feature
 (CDC); Jiang and Zheng, "Learning to See Moving Objects in the Dark", ICCV 2019 (MABD).
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Set
 

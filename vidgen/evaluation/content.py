@@ -1,7 +1,5 @@
 """Follows what a video shows at all: whether it moves, has color, or is blank."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from vidgen.evaluation.fault_log import FaultLog

@@ -1,7 +1,5 @@
 """Recognizes the second file that ComfyUI saves of a clip with sound."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Describes the drift of a shot for a report: as a curve, and as a finding with frames to compare."""
 
-from __future__ import annotations
-
 import bisect
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Joins the frames that have a fault into findings, and counts the frames that faults cost."""
 
-from __future__ import annotations
-
 import bisect
 from array import array
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Findings of an evaluation: the video is inspected along with what its source, target or label maps say about it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from functools import partial
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Flow engines side by side: their errors where the flow is known, their speed, and their behavior on special images."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The videos, folders and frames in memory to measure, read side by side, at one size and one frame rate."""
 
-from __future__ import annotations
-
 import hashlib
 import logging
 import os

@@ -1,14 +1,10 @@
 """Lets the evaluations of several clips share what each would load."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Hashable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Any, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 _LOADED: ContextVar[dict[Hashable, Any] | None] = ContextVar("loaded", default=None)
 _LOADING = threading.Lock()
@@ -24,7 +20,7 @@ def keeping(loaded: dict[Hashable, Any]) -> Iterator[None]:
         _LOADED.reset(token)
 
 
-def kept(key: Hashable, load: Callable[[], T]) -> T:
+def kept[T](key: Hashable, load: Callable[[], T]) -> T:
     """Call `load`; within `keeping`, only once for each key."""
     loaded = _LOADED.get()
     if loaded is None:

@@ -1,7 +1,5 @@
 """The kinds of findings: their words, units and strengths."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from typing import Literal, NamedTuple

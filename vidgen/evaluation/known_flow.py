@@ -1,7 +1,5 @@
 """Flow engines compared with known flow."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from pathlib import Path

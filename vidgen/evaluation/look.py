@@ -5,8 +5,6 @@ its deviation in the real set. Frames need not be paired. The distance falls wit
 The graded distance first gives the generated frames the color histograms of the real ones. Frames are uint8 [H,W,3].
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence, Set
 
 import cv2

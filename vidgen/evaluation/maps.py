@@ -1,7 +1,5 @@
 """The label maps and the instance maps of an inspected video, frame by frame."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

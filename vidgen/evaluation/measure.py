@@ -4,8 +4,6 @@ This takes one pass over the frames, with constant memory. The motion of the ref
 content of its frames.
 """
 
-from __future__ import annotations
-
 import logging
 import re
 from collections import deque

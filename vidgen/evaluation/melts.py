@@ -1,7 +1,5 @@
 """Joins the steps in which an object melts into findings, each with consecutive crops."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Which of several models makes the better videos, over the prompts that all of them have."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property

@@ -1,7 +1,5 @@
 """The published networks that some metrics need: which files they are, and how they are loaded."""
 
-from __future__ import annotations
-
 import importlib.util
 import logging
 import os

@@ -1,7 +1,5 @@
 """Pairs the videos of two models whose file names also hold the model's name, or the time at which each was made."""
 
-from __future__ import annotations
-
 import functools
 import logging
 import operator

@@ -1,7 +1,5 @@
 """Which of several videos is the steadiest, is the most consistent, or drifts least."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Chooses the frame rate at which videos are compared. Interpolation spreads flicker over more frames, and so hides it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from vidgen.media.frames import FrameSource

@@ -4,8 +4,6 @@ Within a `schema_version`, keys of the file keep their names and meanings. New o
 do not know.  `scores.schema.json` is the shipped copy of `json_schema()`.
 """
 
-from __future__ import annotations
-
 import difflib
 import json
 import math
@@ -705,7 +703,7 @@ def _absolute(text: str, folder: Path) -> str:
 def _exists(text: str) -> bool:
     try:
         return os.path.lexists(paths.split_cut(text)[0])
-    except (ValueError, InputError):
+    except ValueError, InputError:
         return False
 
 

@@ -1,7 +1,5 @@
 """Looks ahead in a video for its bars and captions, without decoding its frames twice."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator
 

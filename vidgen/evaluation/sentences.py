@@ -1,7 +1,5 @@
 """A report in plain words: is the video steady, and if not, what is wrong, when and where."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

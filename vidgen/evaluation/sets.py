@@ -1,7 +1,5 @@
 """One or several videos, compared with a set of real images or videos that are not paired with them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from fractions import Fraction
 

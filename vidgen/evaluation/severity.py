@@ -7,8 +7,6 @@ the same scale: a fault that it counts spoils no more than it has lost, and no f
 is rated by its own score.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from vidgen.evaluation.kinds import DRIFT, KINDS, Severity

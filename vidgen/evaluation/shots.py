@@ -1,7 +1,5 @@
 """Applies the detectors to one shot after another, in blocks of frames, so that memory stays constant."""
 
-from __future__ import annotations
-
 from array import array
 from collections.abc import Sequence
 from typing import NamedTuple

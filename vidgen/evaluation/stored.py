@@ -1,7 +1,5 @@
 """Folders of scores, with a JSON file for each clip, as `vidgen evaluate VIDEOS -o FOLDER` writes them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from vidgen.errors import InputError, printable

@@ -5,8 +5,6 @@ A study is paired (which of two is real?), unpaired (is this real?) or a prefere
 whether participants pay attention.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections import Counter

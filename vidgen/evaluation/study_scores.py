@@ -1,7 +1,5 @@
 """Results of a perceptual study: confusion, preference, agreement between people, correlation with metrics."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from itertools import combinations

@@ -1,7 +1,5 @@
 """Images and videos painted in given styles: which style each has, and whether it shows."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 
@@ -48,7 +46,7 @@ def _style_of(path: Path, names: list[str]) -> str:
     if beside.is_file():
         try:
             told = Path(str(json.loads(beside.read_text(encoding="utf-8")).get("style", ""))).stem
-        except (ValueError, AttributeError):
+        except ValueError, AttributeError:
             told = ""
         if told in names:
             return told

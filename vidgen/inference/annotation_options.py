@@ -1,7 +1,5 @@
 """Which further formats the annotations of a street are written in."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal, get_args

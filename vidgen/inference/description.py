@@ -1,7 +1,5 @@
 """Describe a weights file. Imports torch only when one is read."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The environment: versions, CPU, devices, file formats that work, extras, memory and disk."""
 
-from __future__ import annotations
-
 import importlib.metadata
 import platform
 import re

@@ -1,7 +1,5 @@
 """A translation that shows how a vid2vid model makes each frame."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator
 from typing import Any

@@ -5,8 +5,6 @@ and the next state. Heights and widths are any multiples of the model's; models 
 So has the graph of `street-hd`, whose networks work at a size that is not proportional to the frame's.
 """
 
-from __future__ import annotations
-
 import contextlib
 import io
 import tempfile

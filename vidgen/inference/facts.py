@@ -1,7 +1,5 @@
 """Properties of a model that are independent of its backend. Does not import torch."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal

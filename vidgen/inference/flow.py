@@ -1,7 +1,5 @@
 """The learned optical flow network as an exported graph, for backends other than torch; always in float32."""
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import io

@@ -1,7 +1,5 @@
 """Optical flow along a video or between two images, and its files."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 import cv2

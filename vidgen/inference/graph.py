@@ -14,8 +14,6 @@ The card is JSON under the key `vidgen`:
 Nothing here needs torch or a library for ONNX: the framing of a file is enough to find its metadata.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import zlib

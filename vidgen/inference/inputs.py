@@ -1,13 +1,11 @@
 """Open the inputs of one video, and read them side by side."""
 
-from __future__ import annotations
-
 import itertools
 import logging
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 
@@ -23,7 +21,7 @@ from vidgen.types import Size
 
 log = logging.getLogger(__name__)
 
-Video: TypeAlias = "str | Path | InMemory"
+type Video = str | Path | InMemory
 """A video, folder, pattern or image, or frames in memory."""
 FRAMES = "frames"
 """The further input of a street that keeps a drive's own frames."""

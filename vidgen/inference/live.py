@@ -1,7 +1,5 @@
 """Translation of live video: the newest frame wins, so that the image lags by one frame rather than by a queue."""
 
-from __future__ import annotations
-
 import itertools
 import logging
 import threading
@@ -9,7 +7,7 @@ import time
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 import numpy as np
 
@@ -24,7 +22,6 @@ from vidgen.media.labels import LabelTable
 from vidgen.types import Size
 
 log = logging.getLogger(__name__)
-Item = TypeVar("Item")
 
 _WINDOW_SECONDS = 3.0
 _NUM_LATENCIES = 600
@@ -34,7 +31,7 @@ _NUM_TIMED_FRAMES = 6
 """A session learns its frame rate from these. It depends on how many frames are skipped, so the stream cannot tell it."""
 
 
-class Latest(Generic[Item]):
+class Latest[Item]:
     """A queue of one between threads: a new item replaces one that has not been taken yet.
 
     Attributes:

@@ -1,7 +1,5 @@
 """Outputs of a live translation: a video file, standard output, and the log."""
 
-from __future__ import annotations
-
 import logging
 import sys
 import threading

@@ -384,7 +384,7 @@ class Model:
         other.backend = backend
         return other
 
-    def stream(self, inputs: Inputs, options: Options | None = None) -> Generator[Translated, None, None]:
+    def stream(self, inputs: Inputs, options: Options | None = None) -> Generator[Translated]:
         """Generate the frames one after the other; inputs are read ahead in another thread.
 
         Raises:

@@ -8,8 +8,6 @@ which OpenVINO turns into a constant that cannot be fed. One has a sparse initia
 with it the full check and quantization. One has the type `optional`, and OpenVINO lacks the operators that read it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from pathlib import Path
 from typing import Any, Literal

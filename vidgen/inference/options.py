@@ -1,7 +1,5 @@
 """The options of a translation, and which models take them."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from dataclasses import dataclass, fields

@@ -1,7 +1,5 @@
 """The paints that a user chooses for single vehicles, by pointing at them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple

@@ -7,8 +7,6 @@
 Each step gets its frames in their order, so threads change no pixel. Only a few frames wait between two steps.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import ExitStack, closing
@@ -27,7 +25,7 @@ class Step(NamedTuple):
             of the caller, which is the place for a network that spreads each frame over all cores.
     """
 
-    work: Callable[[Iterator[Any]], Generator[Any, None, None]]
+    work: Callable[[Iterator[Any]], Generator[Any]]
     lead: int = 0
 
 
@@ -44,7 +42,7 @@ def windows(length: int) -> Step:
     return Step(partial(_windows, length=length))
 
 
-def run(steps: Steps, source: Iterable[Any] = ()) -> Generator[Any, None, None]:
+def run(steps: Steps, source: Iterable[Any] = ()) -> Generator[Any]:
     """Yield what the steps make of some items. An error comes after the items before it, and closing ends all threads."""
     items = iter(source)
     threads: list[prefetch[Any]] = []
@@ -61,14 +59,14 @@ def run(steps: Steps, source: Iterable[Any] = ()) -> Generator[Any, None, None]:
         yield from _in_series(of_thread, items)
 
 
-def _in_series(steps: Steps, items: Iterator[Any]) -> Generator[Any, None, None]:
+def _in_series(steps: Steps, items: Iterator[Any]) -> Generator[Any]:
     with ExitStack() as running:
         for step in steps:
             items = running.enter_context(closing(step.work(items)))
         yield from items
 
 
-def _windows(items: Iterator[Any], length: int) -> Generator[tuple[Any, ...], None, None]:
+def _windows(items: Iterator[Any], length: int) -> Generator[tuple[Any, ...]]:
     window: deque[Any] = deque()
 
     def rest() -> Iterator[tuple[Any, ...]]:

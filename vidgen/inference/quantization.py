@@ -3,8 +3,6 @@
 Warping, normalization, narrow layers and the last wide one stay in float32.
 """
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import logging

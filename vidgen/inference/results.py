@@ -1,7 +1,5 @@
 """Decides in which color a model reads footage, and in which its result is saved."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 Arrays are numpy's here, so that an exported graph runs without loading torch.
 """
 
-from __future__ import annotations
-
 import difflib
 import math
 from collections.abc import Generator, Iterator, Mapping, Sequence
@@ -223,9 +221,7 @@ class Session:
         check_hits(self.strokes, number, getattr(self._state, "memory", {}))
         return self._picture(frame)
 
-    def draw_all(
-        self, conditions: Iterator[Arrays], look_ahead_seconds: float | None, fps: float
-    ) -> Generator[np.ndarray, None, None]:
+    def draw_all(self, conditions: Iterator[Arrays], look_ahead_seconds: float | None, fps: float) -> Generator[np.ndarray]:
         """Draw all remaining frames of a video. If the model can, it reads ahead, and works on several frames at once.
 
         Args:

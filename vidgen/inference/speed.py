@@ -1,7 +1,5 @@
 """Speed of a model on this machine, by backend, precision and size."""
 
-from __future__ import annotations
-
 import json
 import logging
 import os

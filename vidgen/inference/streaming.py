@@ -9,7 +9,7 @@ from contextlib import AbstractContextManager, closing, contextmanager
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
@@ -49,7 +49,6 @@ class Translated:
     footage_share: float = field(default=0.0, kw_only=True)
 
 
-TranslatedT = TypeVar("TranslatedT", bound=Translated)
 LayOut = Callable[[Translated], np.ndarray]
 """Makes the picture that is written for a frame."""
 
@@ -111,7 +110,7 @@ def session_steps(
         waiting.append((frame, _slim(arrays) if look_ahead_seconds else arrays))
         return arrays
 
-    def continued(conditions: Iterator[Arrays]) -> Generator[np.ndarray, None, None]:
+    def continued(conditions: Iterator[Arrays]) -> Generator[np.ndarray]:
         for count, arrays in enumerate(conditions, 1):
             yield session.prime(arrays, given[:count]) if count <= len(given) else session.draw(arrays)
 
@@ -152,8 +151,8 @@ def reporting(
         yield lambda num_done: update(num_done - num_before)
 
 
-def write_frames(
-    frames: Generator[TranslatedT, None, None],
+def write_frames[TranslatedT: Translated](
+    frames: Generator[TranslatedT],
     sink: FrameSink,
     *,
     lay_out: LayOut,

@@ -1,7 +1,5 @@
 """Styles for the objects of a scene: chosen, taken from a reference, or random."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Sequence
 from pathlib import Path

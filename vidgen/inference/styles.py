@@ -5,8 +5,6 @@ an image is then generated with one cluster per object. Two intentional differen
 zeros instead of uninitialized memory, and a class without any large object keeps its small ones.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field

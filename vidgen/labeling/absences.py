@@ -1,7 +1,5 @@
 """If one of the things to hide is absent from a clip, the others must still be hidden."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -3,8 +3,6 @@
 SAM soon drops a racket from the mask of its player, but holds on to it as an object of its own. So each thing gets its own track.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 import numpy as np

@@ -8,8 +8,6 @@ Boxes are (left, top, right, bottom).
 Source: Kalal et al., "Forward-Backward Error: Automatic Detection of Tracking Failures", ICPR 2010 (Median Flow).
 """
 
-from __future__ import annotations
-
 import itertools
 from collections import deque
 from collections.abc import Collection, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Runs the detector on frames of a clip, and on enlarged crops of them."""
 
-from __future__ import annotations
-
 import functools
 import math
 from collections.abc import Iterator, Sequence

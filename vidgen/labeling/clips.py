@@ -4,8 +4,6 @@ A few objects are tracked by SAM (`objects`). Scenes of many classes are learned
 and so are objects when SAM is not at hand.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace

@@ -6,8 +6,6 @@ Source: Bai et al., "Video SnapCut: Robust Video Object Cutout Using Localized C
 neighbors in place of mixture models.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

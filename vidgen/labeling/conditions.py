@@ -1,7 +1,5 @@
 """Any video as a condition video: its edges, lines or distances, or drawings of the people in it."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field

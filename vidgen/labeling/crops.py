@@ -1,9 +1,7 @@
 """Crops around objects for SAM. Its image encoder takes most of the time, so objects that are near each other share a crop."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Iterable, Sequence
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import numpy as np
 
@@ -35,8 +33,7 @@ class Crop(NamedTuple):
     features: Features
 
 
-Result = TypeVar("Result")
-Work = Generator[Request, Crop, Result]
+type Work[Result] = Generator[Request, Crop, Result]
 """A function that says `crop = yield Request(...)` whenever it needs features; `run_together` answers."""
 
 

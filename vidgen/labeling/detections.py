@@ -1,7 +1,5 @@
 """A detection in one frame of a clip, and the geometry of its box."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -5,8 +5,6 @@ Source: Bazarevsky et al., "BlazeFace", 2019; Kartynnik et al., "Real-time Facia
 "BlazePose", 2020; Zhang et al., "MediaPipe Hands", 2020; anchors, regions and scales as in MediaPipe's published graphs.
 """
 
-from __future__ import annotations
-
 import hashlib
 import math
 import tempfile

@@ -1,7 +1,5 @@
 """From names to tracked objects: what the detector sees, SAM outlines and follows. Faces and plates keep their boxes."""
 
-from __future__ import annotations
-
 import itertools
 import logging
 from collections.abc import Sequence

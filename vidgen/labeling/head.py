@@ -5,8 +5,6 @@ follows Tompson et al., "Efficient Object Localization Using Convolutional Netwo
 maps of one scale at once; filtering each channel before mixing them follows Chollet, "Xception", CVPR 2017.
 """
 
-from __future__ import annotations
-
 import functools
 import json
 import logging

@@ -8,8 +8,6 @@
    A needless blur does less harm than a missing one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Faces and license plates: the words for them, and where they are on their owners, the people and vehicles."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

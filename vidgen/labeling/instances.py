@@ -1,7 +1,5 @@
 """Object numbers that stay with their objects along a clip: connected areas of a class, followed by their motion."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 import cv2

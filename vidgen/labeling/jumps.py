@@ -4,8 +4,6 @@ No tracker reaches what such a frame shows, so the detector has to see it. Unlik
 only a small part of the picture.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterable, Iterator
 

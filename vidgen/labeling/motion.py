@@ -1,7 +1,5 @@
 """Evidence about a frame's classes follows the motion to its neighbors: painted labels, and the head's earlier answers."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Objects through a whole clip: outlined where they were pointed out, and tracked both ways from there."""
 
-from __future__ import annotations
-
 import bisect
 import functools
 import io

@@ -1,7 +1,5 @@
 """Paintings that are no label maps yet: paint on the frame itself or on a transparent layer, with any brush, and cut-outs."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace

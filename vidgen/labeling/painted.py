@@ -1,7 +1,5 @@
 """Painted frames: which frame of a clip each one shows, and what its values or colors mean."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import logging

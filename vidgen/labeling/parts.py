@@ -1,7 +1,5 @@
 """Cuts: where a clip changes to another scene, so that objects are not tracked across cuts."""
 
-from __future__ import annotations
-
 import itertools
 import logging
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The outputs of labeling a clip, which are known before anything heavy is loaded."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from vidgen.media.frames import output_place, sidecar_place

@@ -1,7 +1,5 @@
 """The singulars of English nouns."""
 
-from __future__ import annotations
-
 import re
 
 _IRREGULAR = {

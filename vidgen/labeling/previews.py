@@ -1,7 +1,5 @@
 """Pictures that show what was selected: frames with the outlines of their objects, and rulers from which to read coordinates."""
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections.abc import Callable, Iterator, Mapping

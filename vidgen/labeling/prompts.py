@@ -1,7 +1,5 @@
 """What people give to point out an object: clicks, a box, or paint."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace

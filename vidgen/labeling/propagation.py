@@ -4,8 +4,6 @@ The painted labels and the head's own answers follow the flow as far as it can b
 grid, then enlarged along the edges of the frame.
 """
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Mapping
 

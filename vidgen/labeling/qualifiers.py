@@ -1,7 +1,5 @@
 """Checks the words for colors and places. The detector hardly reads them: it scores a white taxi 0.43 as `red car`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 import cv2

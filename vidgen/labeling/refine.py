@@ -1,7 +1,5 @@
 """Class shares on a small grid, enlarged to the size of a frame with outlines along the image's edges."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from vidgen.media.imaging.guided_filter import GuidedFilter

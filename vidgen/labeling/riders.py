@@ -1,7 +1,5 @@
 """A rider and what is ridden count as one object: removing one of them would leave the other floating, or rolling by itself."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from vidgen.labeling.detections import FrameDetection

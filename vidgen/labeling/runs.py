@@ -1,7 +1,5 @@
 """Runs of consecutive frames, as reports name them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 Runs = list[list[int]]

@@ -1,7 +1,5 @@
 """Looks for named objects in some frames of a clip, with the detector."""
 
-from __future__ import annotations
-
 import functools
 import itertools
 import logging

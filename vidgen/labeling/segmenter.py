@@ -1,7 +1,5 @@
 """A segmentation network for evaluation without a file: the head of painted frames, trained on real frames and their labels."""
 
-from __future__ import annotations
-
 import logging
 from pathlib import Path
 

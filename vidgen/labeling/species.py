@@ -1,7 +1,5 @@
 """The detector takes any animal for any other, with a lower score: a cow passes for a zebra. So the names of species compete."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from vidgen.labeling.detections import FrameDetection

@@ -1,7 +1,5 @@
 """Steady points of people: between two frames they move like the image, unless they are found far from there."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 

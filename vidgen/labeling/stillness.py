@@ -3,8 +3,6 @@
 The head alone loses thin things, such as a post that people walk past, and misses a passer-by in the color of the ground.
 """
 
-from __future__ import annotations
-
 import functools
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Conditions of a stream: each frame becomes a drawing, or a label map by a trained head, as soon as it arrives."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

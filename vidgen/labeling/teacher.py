@@ -4,8 +4,6 @@ One painting shows each thing in one pose. DINOv2 knows it again in others, but 
 learned from its labels is about as accurate on that clip, and needs no DINOv2 afterwards.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path

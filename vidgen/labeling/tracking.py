@@ -4,8 +4,6 @@ SAM sees only a crop around the object, so small objects keep their detail. Two 
 of one onto that of the other, with every limb. Otherwise SAM also looks at the frame between them, down to every frame.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """What people type to name objects: `dog` is one dog, `people` are every one, and `two red cars on the left` are two."""
 
-from __future__ import annotations
-
 import logging
 import re
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Files of a labeled clip: label maps, the table of their ids, the head that made them, and optional extras."""
 
-from __future__ import annotations
-
 import json
 import logging
 import time

@@ -1,7 +1,5 @@
 """Marks a clip whose results hide someone, so that they take over nothing that would give the person or the place away."""
 
-from __future__ import annotations
-
 import copy
 from dataclasses import replace
 

@@ -11,7 +11,7 @@ import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
@@ -25,8 +25,8 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-InMemory: TypeAlias = "Tensor | np.ndarray | images.PillowImage | Sequence[Any]"
-ValueRange: TypeAlias = tuple[float, float]
+type InMemory = Tensor | np.ndarray | images.PillowImage | Sequence[Any]
+type ValueRange = tuple[float, float]
 """The values of black and white."""
 
 UNIT_RANGE: ValueRange = (0, 1)
@@ -349,7 +349,7 @@ def _is_range(value_range: Any) -> bool:
     try:
         black, white = value_range
         return bool(0 < white - black < math.inf)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return False
 
 

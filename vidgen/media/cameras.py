@@ -1,7 +1,5 @@
 """Live frames: cameras, a stream on standard input, and files played at their recorded speed."""
 
-from __future__ import annotations
-
 import errno
 import sys
 import threading

@@ -1,7 +1,5 @@
 """When the frames of a clip are shown."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 from fractions import Fraction

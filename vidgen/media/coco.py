@@ -1,7 +1,5 @@
 """Masks as COCO stores them. Writing them takes a few lines, so users do not need pycocotools; the tests compare with it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -6,8 +6,6 @@ may lie below black and above white. All curves of standard dynamic range count 
 Source: ITU-T H.273 (codes and primaries), BT.2100 (PQ and HLG), BT.2408 (reference white), IEC 61966-2-1 (sRGB).
 """
 
-from __future__ import annotations
-
 import io
 import struct
 from collections.abc import Sequence

@@ -4,8 +4,6 @@ Files are opened by absolute path, and without the formats that follow reference
 ffconcat). Containers are closed in `with` blocks: an open decoder that survives into a forked process makes that process hang.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

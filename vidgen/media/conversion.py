@@ -1,7 +1,5 @@
 """From FFmpeg's frames to arrays, as players show them, and back; the same for files, pipes and cameras."""
 
-from __future__ import annotations
-
 import io
 import logging
 import struct

@@ -3,8 +3,6 @@
 Whatever FFmpeg decodes is read. A frame that it cannot decode is an error, unless the caller accepts damage.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Browsers show a frame of 10 ms or less for 100 ms, so frames that are too short are left out.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable
 from fractions import Fraction

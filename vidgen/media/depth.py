@@ -3,8 +3,6 @@
 Most files give only numbers. Which end of them is near is told from the sky and the ground of the picture that they belong to.
 """
 
-from __future__ import annotations
-
 import os
 import zlib
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Video files encoded one frame at a time, with their timing, colors and sound."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress

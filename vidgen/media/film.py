@@ -4,8 +4,6 @@ A file may hold more than its picture: further channels and parts, pixels outsid
 gets them from the original file, when it is written.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import tempfile
@@ -71,7 +69,7 @@ class Window(NamedTuple):
 
     def joined(self, other: Window) -> Window:
         """The smallest window that covers both."""
-        return Window(*map(min, self[:2], other[:2]), *map(max, self[2:], other[2:]))
+        return Window(*map(min, self[:2], other[:2], strict=True), *map(max, self[2:], other[2:], strict=True))
 
 
 @dataclass(frozen=True)

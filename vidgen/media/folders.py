@@ -7,8 +7,6 @@
 Side files are left out: thumbnails, covers, a camera's proxies, and what vidgen keeps beside a clip.
 """
 
-from __future__ import annotations
-
 import glob
 import logging
 import re

@@ -3,8 +3,6 @@
 Also the one place to import the rest from: `sources` reads frames, and `sinks` and `results` write them.
 """
 
-from __future__ import annotations
-
 import os
 from collections import Counter
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Single images and label maps, read and written exactly."""
 
-from __future__ import annotations
-
 import io
 import itertools
 import logging

@@ -1,7 +1,5 @@
 """Checks that decoders omit: sizes that would fill the memory, replaced files, label frames with wrong checksums."""
 
-from __future__ import annotations
-
 import zlib
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Encoded frames in a plain file, from which an interrupted output is written again without generating or encoding them twice."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

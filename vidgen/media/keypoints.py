@@ -1,7 +1,5 @@
 """Points of people from other programs: OpenPose JSON, COCO keypoints and results, and text files of 68 face landmarks."""
 
-from __future__ import annotations
-
 import json
 import logging
 import re
@@ -376,7 +374,7 @@ def _flattened(instance: Any) -> Any:
     try:
         scores = np.asarray(instance["keypoint_scores"], np.float64)
         return {"keypoints": np.column_stack([np.asarray(instance["keypoints"], np.float64)[:, :2], scores]).ravel().tolist()}
-    except (KeyError, TypeError, ValueError, IndexError):
+    except KeyError, TypeError, ValueError, IndexError:
         return {"keypoints": "damaged"}
 
 

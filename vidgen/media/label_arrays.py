@@ -1,7 +1,5 @@
 """Maps in NumPy's files, as programs save the predictions of a network."""
 
-from __future__ import annotations
-
 import math
 import zipfile
 from collections.abc import Iterator, Sequence

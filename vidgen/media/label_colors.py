@@ -4,8 +4,6 @@ The inside of a region keeps one color, even if that is not quite the table's. T
 which all of them were shifted. Pixels on outlines then get the nearest color among the regions around them.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace

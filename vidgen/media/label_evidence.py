@@ -8,8 +8,6 @@ a probability of being in view. Taking regions as independent, the evidence for 
 so the difference between two tables is the logarithm of their odds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property

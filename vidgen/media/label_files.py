@@ -1,7 +1,5 @@
 """Lists of classes in text files, as this project, spreadsheets and annotation tools write them."""
 
-from __future__ import annotations
-
 import io
 import re
 import unicodedata

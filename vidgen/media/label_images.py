@@ -7,8 +7,6 @@
 4. Levels and colors that occur only in smoothed outlines are not classes: each counts as the nearest class.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """What the names of classes mean, across the tables of public data sets."""
 
-from __future__ import annotations
-
 import functools
 import re
 from collections.abc import Sequence

@@ -4,8 +4,6 @@ A table that is given, or that lies beside the maps, is theirs. Otherwise colors
 from 0; the table is then the one by which the maps clearly show a street, see `label_evidence`.
 """
 
-from __future__ import annotations
-
 import logging
 import re
 from collections.abc import Iterable, Mapping, Sequence

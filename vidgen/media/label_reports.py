@@ -3,8 +3,6 @@
 Maps are found by the stem of their clip, which another clip may share. So their report holds a fingerprint of the clip.
 """
 
-from __future__ import annotations
-
 import functools
 import hashlib
 import json
@@ -53,7 +51,7 @@ class LabelReport(pydantic.BaseModel):
         """Read the report of some label maps; an empty one if there is none."""
         try:
             return cls.model_validate(json.loads(paths.read_bounded(sidecar_path(maps), _MAX_REPORT_BYTES)))
-        except (InputError, ValueError, RecursionError):
+        except InputError, ValueError, RecursionError:
             return cls()
 
     @property

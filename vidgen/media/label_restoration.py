@@ -1,7 +1,5 @@
 """Opens label maps in any container, also those that change colors, such as H.264, JPEG and GIF."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Mapping
 from dataclasses import replace

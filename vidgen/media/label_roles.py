@@ -1,7 +1,5 @@
 """What the classes of a label table are in a street, told from their names."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Sequence
 from enum import IntEnum

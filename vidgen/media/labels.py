@@ -1,7 +1,5 @@
 """Label tables: the class of each value or color in a file, and the color that displays each class."""
 
-from __future__ import annotations
-
 import colorsys
 import csv
 import difflib
@@ -449,7 +447,7 @@ def _whole(value: Any) -> int:
     """
     try:
         number = int(value)
-    except (TypeError, ValueError, OverflowError):
+    except TypeError, ValueError, OverflowError:
         number = None
     if number is None or isinstance(value, bool) or (isinstance(value, float) and number != value):
         raise ValueError(f"{value!r} is not a whole number")
@@ -555,7 +553,7 @@ def describes_label_maps(path: Path) -> bool:
     """Whether a file is the JSON that `vidgen label` writes beside label maps, whose table is a separate file."""
     try:
         content = json.loads(paths.read_text(path, _MAX_TABLE_BYTES))
-    except (InputError, ValueError, RecursionError):
+    except InputError, ValueError, RecursionError:
         return False
     return isinstance(content, dict) and "names" not in content and {"table", "head"} <= content.keys()
 

@@ -1,7 +1,5 @@
 """Writes changed maps as they came: with their ids, bit depth, palette, unit and file names."""
 
-from __future__ import annotations
-
 import io
 import itertools
 import os

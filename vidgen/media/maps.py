@@ -7,8 +7,6 @@
 | matte | float32, alpha from 0 to 1 |
 """
 
-from __future__ import annotations
-
 import math
 import os
 from abc import ABC, abstractmethod

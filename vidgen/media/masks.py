@@ -1,7 +1,5 @@
 """Masks as people make them: white on black, ids, paint on a layer, a cut-out, or paint on the photo itself."""
 
-from __future__ import annotations
-
 import logging
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Photos and their masks in one folder, told apart by name, as annotation tools and public data sets store them."""
 
-from __future__ import annotations
-
 import logging
 import re
 from collections.abc import Sequence

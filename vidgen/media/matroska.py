@@ -1,7 +1,5 @@
 """The three facts of a Matroska header that FFmpeg reads, but PyAV does not pass on. Source: RFC 8794 and RFC 9559."""
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Iterator
 from pathlib import Path

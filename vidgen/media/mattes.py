@@ -1,7 +1,5 @@
 """The masks of a clip as other programs write them: label maps, a matte in any codec, a cut-out, or one mask for all frames."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """What the numbers in the names of frames say: when each is shown, and which belong together."""
 
-from __future__ import annotations
-
 import logging
 import statistics
 from collections.abc import Sequence

@@ -9,8 +9,6 @@
 | BDD100K | the class in red, flags in green, the object in blue and alpha |
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

@@ -1,11 +1,9 @@
 """Sources that are read side by side, such as frames and their label maps: their checks, and their common time, shape and color."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from fractions import Fraction
 from pathlib import Path
-from typing import TypeVar, cast
+from typing import cast
 
 import cv2
 import numpy as np
@@ -16,8 +14,6 @@ from vidgen.media.clock import RetimedSource, constant_rates, need_pairing_by_ti
 from vidgen.media.color import BT601, BT709
 from vidgen.media.frames import FrameSource, ImageSource, MappedSource, VideoSource
 from vidgen.media.numbering import check_same_numbers
-
-Clip = TypeVar("Clip")
 
 ONE_SIZE = "matching frames must have equal sizes"
 _SAME_SHAPE = 0.03
@@ -45,7 +41,7 @@ def check_partners(sources: Sequence[FrameSource]) -> None:
             )
 
 
-def with_one_matrix(clips: Mapping[str, Clip]) -> dict[str, Clip]:
+def with_one_matrix[Clip](clips: Mapping[str, Clip]) -> dict[str, Clip]:
     """Read all videos that state no color matrix with the same one.
 
     That is the matrix of the largest, since scaling a video does not change it. But FFmpeg takes frames from such a video with

@@ -1,7 +1,5 @@
 """File names: natural order, numbered patterns, cuts such as `[10:90]`, and suggestions for near misses."""
 
-from __future__ import annotations
-
 import difflib
 import glob
 import itertools

@@ -1,7 +1,5 @@
 """Paths of companion files, and free names next to existing files."""
 
-from __future__ import annotations
-
 import itertools
 import json
 import os
@@ -75,7 +73,7 @@ def is_generated(clip: Path) -> bool:
     """Whether a video is the work of a model, as the file beside it says; none learns from that."""
     try:
         return "model_sha256" in json.loads(paths.read_bounded(sidecar_path(clip), _MAX_REPORT_BYTES))
-    except (InputError, ValueError, TypeError, RecursionError):
+    except InputError, ValueError, TypeError, RecursionError:
         return False
 
 

@@ -6,8 +6,6 @@ The user chooses a loss with `keep`, or by naming a format that is known to lack
 says what is left out. Any other loss is refused, unless the user allows it. A default output has a format that loses nothing.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Recognizes geographic positions in the tags and subtitles that cameras, drones and phones write."""
 
-from __future__ import annotations
-
 import re
 
 _KEY = re.compile(

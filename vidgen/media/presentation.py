@@ -1,7 +1,5 @@
 """What tells a player how to show the frames of a video: the order of its fields, its HDR10 metadata, and its layout in 3D."""
 
-from __future__ import annotations
-
 import struct
 from dataclasses import dataclass
 from fractions import Fraction
@@ -79,7 +77,7 @@ def _mastering_display(content: bytes | None) -> str | None:
     *terms, has_primaries, has_luminance = struct.unpack_from("=22i", content)
     if not (has_primaries and has_luminance and all(terms[1::2])):
         return None
-    *points, darkest, brightest = map(Fraction, terms[::2], terms[1::2])
+    *points, darkest, brightest = map(Fraction, terms[::2], terms[1::2], strict=True)
     numbers = [round(value * _CHROMATICITY_UNITS) for value in points]
     red, green, blue, white = (f"({x},{y})" for x, y in zip(numbers[::2], numbers[1::2], strict=True))
     return f"G{green}B{blue}R{red}WP{white}L({round(brightest * _LUMINANCE_UNITS)},{round(darkest * _LUMINANCE_UNITS)})"

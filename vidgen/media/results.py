@@ -1,7 +1,5 @@
 """Writes a clip that was made from another, with all that its plan keeps of the source; see `vidgen.media.planning`."""
 
-from __future__ import annotations
-
 import itertools
 import logging
 from collections.abc import Iterable, Iterator

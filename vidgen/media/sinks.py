@@ -1,7 +1,5 @@
 """Write sequences of frames: videos, animations, folders, numbered files. An output appears only when it is complete."""
 
-from __future__ import annotations
-
 import logging
 import os
 from abc import ABC, abstractmethod

@@ -1,7 +1,5 @@
 """Frames that are read one at a time, so that a long video needs no more memory than a short one."""
 
-from __future__ import annotations
-
 import copy
 import itertools
 import logging

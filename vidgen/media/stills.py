@@ -1,7 +1,5 @@
 """Data sets of single images: every image is a sequence of one frame, paired with its partners by file name."""
 
-from __future__ import annotations
-
 import itertools
 import re
 import string

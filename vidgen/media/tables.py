@@ -1,16 +1,11 @@
 """Tables in text files, as spreadsheets and people save them."""
 
-from __future__ import annotations
-
 import csv
 import io
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import TypeVar
 
 from vidgen.errors import InputError
-
-Columns = TypeVar("Columns")
 
 _SEPARATORS = ",;\t|"
 _MOST_LINES_ABOVE = 10
@@ -50,7 +45,7 @@ def read_rows(lines: Iterable[str], separator: str, *, first_line: int = 1, stri
         raise InputError(f'line {line}: a cell that begins with a quote (") must end with one ({error})') from None
 
 
-def find_header(
+def find_header[Columns](
     text: str, columns_of: Callable[[Sequence[str]], Columns | None]
 ) -> tuple[Columns, Iterator[tuple[int, list[str]]]] | None:
     """The columns of a table with any of the usual separators, and its rows with their line numbers, without empty rows.

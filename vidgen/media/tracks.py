@@ -1,7 +1,5 @@
 """What a result takes over from its source besides the frames: sound, subtitles, further tracks, chapters, timecode and tags."""
 
-from __future__ import annotations
-
 import io
 import logging
 import math

@@ -6,8 +6,6 @@ A network takes levels from 0 to 255. The excess is what these cannot hold: colo
 white. It bypasses the network.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Compute settings: device, precision, threads, memory layout."""
 
-from __future__ import annotations
-
 import functools
 import logging
 import os

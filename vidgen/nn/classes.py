@@ -1,7 +1,5 @@
 """Chooses the classes of a `ClipDataset`, so that they do not depend on which ids happen to occur in its files."""
 
-from __future__ import annotations
-
 import logging
 from contextlib import suppress
 from pathlib import Path

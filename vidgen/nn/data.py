@@ -1,7 +1,5 @@
 """Clips of a data set for a DataLoader, read by the code that `vidgen train` uses."""
 
-from __future__ import annotations
-
 import logging
 import os
 from dataclasses import replace

@@ -4,8 +4,6 @@ Source: Wang et al., "Video-to-Video Synthesis", NeurIPS 2018, section 3. Both r
 `features[scale][layer]`. The last layer holds the logits.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import torch

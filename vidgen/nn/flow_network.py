@@ -1,7 +1,5 @@
 """The included optical flow network."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from flow.engines import SHIPPED_WEIGHTS, load_network

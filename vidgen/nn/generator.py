@@ -1,7 +1,5 @@
 """vid2vid's sequential generator as a module that can be trained, loaded and saved."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable, Mapping
 from dataclasses import replace

@@ -1,12 +1,10 @@
 """Sees through what training loops do to a network: wrappers, and changes that leave the trained network the same."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 from torch import Tensor, nn
 from torch.nn.modules.dropout import _DropoutNd
@@ -14,8 +12,6 @@ from torch.nn.utils.parametrize import type_before_parametrizations
 from torch.overrides import TorchFunctionMode
 
 from vidgen.models.networks.layers import BatchNorm
-
-ModuleT = TypeVar("ModuleT", bound=nn.Module)
 
 WRAPPERS = {
     "OptimizedModule": "_orig_mod",
@@ -90,7 +86,7 @@ def _function_of(layer: nn.Module) -> tuple[Any, ...]:
     return type(layer), *arguments
 
 
-def detached_copy(module: ModuleT) -> ModuleT:
+def detached_copy[ModuleT: nn.Module](module: ModuleT) -> ModuleT:
     """Copy a module, also if it holds results of a forward pass, as it does with `spectral_norm` or a kept activation."""
     groups = [layer.process_group for layer in module.modules() if isinstance(layer, nn.SyncBatchNorm)]
     with _DetachingCopies():

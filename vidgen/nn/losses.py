@@ -1,7 +1,5 @@
 """The losses of vid2vid for batches of clips. Each returns a float32 scalar."""
 
-from __future__ import annotations
-
 import functools
 
 import torch

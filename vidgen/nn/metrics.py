@@ -1,7 +1,5 @@
 """The scores of `vidgen.evaluate` as torchmetrics, with `update`, `compute` and `reset`. They need the extra `metrics`."""
 
-from __future__ import annotations
-
 import math
 import uuid
 from collections import Counter

@@ -4,8 +4,6 @@ Flows and warps need float32, since 16 bits cannot tell a fraction of a pixel in
 copies of such weights, through which gradients pass, and autocast runs its convolutions in the weights' type.
 """
 
-from __future__ import annotations
-
 import itertools
 from contextlib import nullcontext
 from dataclasses import fields, replace

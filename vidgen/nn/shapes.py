@@ -1,7 +1,5 @@
 """Checks the tensors that a caller passes to a module."""
 
-from __future__ import annotations
-
 from torch import Tensor
 
 from vidgen.errors import InputError

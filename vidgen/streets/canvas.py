@@ -5,12 +5,10 @@
 Videos, sessions and training differ only in their look-ahead. A drive's own frames may take the place of drawing.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
-from typing import Any, NamedTuple, Protocol, TypeVar
+from typing import Any, NamedTuple, Protocol
 
 import cv2
 import numpy as np
@@ -30,8 +28,6 @@ from vidgen.streets.lighting.stage import Falling, Lighting
 from vidgen.streets.planning.calibration import UNSTATED, StatedCamera
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.planning.planner import Planner
-
-Tag = TypeVar("Tag")
 
 
 class StreetMaps(NamedTuple):
@@ -110,7 +106,9 @@ class Planning:
         """How many frames it has read beyond the last plan."""
         return len(self._waiting)
 
-    def next_plan(self, upcoming: Iterator[tuple[Tag, StreetMaps]], stand_in: PlannerLike | None = None) -> tuple[Tag, Plan] | None:
+    def next_plan[Tag](
+        self, upcoming: Iterator[tuple[Tag, StreetMaps]], stand_in: PlannerLike | None = None
+    ) -> tuple[Tag, Plan] | None:
         """Read as far as the next plan needs, and return it with the tag of its maps; None at the end of the video."""
         planner = stand_in or self.planner
         for tag, maps in upcoming:

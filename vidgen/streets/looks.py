@@ -133,7 +133,7 @@ def _cached_library(clips: list[Path], table: LabelTable, name: str) -> Library:
     place = cache_folder() / "looks" / f"{footage_key(clips, [library_file.FORMAT, table.names])}.safetensors"
     try:
         return Library(place.read_bytes(), table.names, name)
-    except (OSError, CheckpointError):  # it is missing or damaged
+    except OSError, CheckpointError:  # it is missing or damaged
         content = library_file.pack(_photos(clips, table), table.names)
     if all(map(files_read, clips)):  # standard input has nothing to recognize it by
         _keep(place, content)

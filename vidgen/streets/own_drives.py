@@ -1,7 +1,5 @@
 """A filmed drive without label maps, opened for another weather. It is labeled once, and its maps are kept in the cache."""
 
-from __future__ import annotations
-
 import logging
 from dataclasses import replace
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Gives single photos of streets another weather or light. Each is labeled once, and nothing is kept from one to the next."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Textures: drawn without aliasing, and completed where a photo does not show them."""
 
-from __future__ import annotations
-
 import functools
 import math
 from collections.abc import Iterable

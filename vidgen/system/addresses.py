@@ -1,7 +1,5 @@
 """Addresses of web pages that vidgen serves."""
 
-from __future__ import annotations
-
 import ipaddress
 import urllib.parse
 

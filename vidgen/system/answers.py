@@ -1,7 +1,5 @@
 """Lets a child process answer on its standard output, although libraries and start-up scripts print there too."""
 
-from __future__ import annotations
-
 import os
 import sys
 from typing import IO

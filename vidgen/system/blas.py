@@ -4,8 +4,6 @@ OpenBLAS divides even a small matrix among all cores, and its threads spin while
 that gains nothing; on a busy one, a system of a hundred equations takes several times as long.
 """
 
-from __future__ import annotations
-
 import functools
 import os
 import threading

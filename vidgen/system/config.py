@@ -5,8 +5,6 @@ duplicate keys, anchors, aliases, tags, several documents, infinities, huge or d
 "3" is not a number and 3.0 is not a whole number.
 """
 
-from __future__ import annotations
-
 import difflib
 import itertools
 import json
@@ -17,8 +15,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from types import UnionType
-from typing import Annotated, Any, ClassVar, Literal, TypeVar, Union, get_args, get_origin
+from typing import Annotated, Any, ClassVar, Literal, Union, get_args, get_origin
 
 import pydantic
 import yaml
@@ -66,9 +63,6 @@ class Settings(pydantic.BaseModel):
         return value
 
 
-T = TypeVar("T", bound=pydantic.BaseModel)
-
-
 @dataclass(frozen=True, order=True)
 class Origin:
     """The origin of a key or value: a position in a file (1-based; 0 for none) or a `--set` argument."""
@@ -113,7 +107,7 @@ class Document:
         return self.origin(key[:-1]) if key else Origin(0, 0, self.source)
 
 
-def load(
+def load[T: pydantic.BaseModel](
     path: Path, schema: type[T], sets: Sequence[str] = (), values: Mapping[str, Any] | None = None, *, is_stored: bool = False
 ) -> T:
     """Settings of the file `path`, changed by the `key.path=value` assignments in `sets`.
@@ -136,7 +130,7 @@ def load(
     return with_earlier_defaults(settings) if is_stored else settings
 
 
-def with_earlier_defaults(settings: T) -> T:
+def with_earlier_defaults[T: pydantic.BaseModel](settings: T) -> T:
     """Give the keys that a stored file lacks the values that held before they existed. They still count as not set."""
     sections = {name: with_earlier_defaults(value) for name, value in settings if isinstance(value, Settings)}
     defaults = settings.earlier_defaults if isinstance(settings, Settings) else {}
@@ -174,7 +168,7 @@ def find(path: Path) -> Path:
     return path if path.exists() else shipped().get(name, path)
 
 
-def validate(document: Document, schema: type[T]) -> T:
+def validate[T: pydantic.BaseModel](document: Document, schema: type[T]) -> T:
     """Convert `document` to an instance of `schema`.
 
     Raises:
@@ -192,7 +186,7 @@ def validate(document: Document, schema: type[T]) -> T:
         raise ConfigError(f"{document.source}: cannot be used as settings ({error})") from None
 
 
-def from_data(data: Mapping[str, Any], schema: type[T], where: str) -> T:
+def from_data[T: pydantic.BaseModel](data: Mapping[str, Any], schema: type[T], where: str) -> T:
     """Settings from plain data; `where` is used in messages.
 
     Raises:
@@ -630,7 +624,7 @@ def _kinds_of(document: Document, schema: type[pydantic.BaseModel], key: Key) ->
 
 
 def _alternatives(annotation: Any) -> Iterator[Any]:
-    if get_origin(annotation) in (Union, UnionType):
+    if get_origin(annotation) is Union:
         for part in get_args(annotation):
             yield from _alternatives(part)
     elif get_origin(annotation) is Annotated:

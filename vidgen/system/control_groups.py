@@ -1,7 +1,5 @@
 """The limits that Linux puts on a container or a cluster job. Programs see the whole machine there, but may use only a part."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from pathlib import Path

@@ -6,8 +6,6 @@ The number of threads does not depend on the load of the machine, since it affec
 bits. Extra threads cost nothing while they sleep.
 """
 
-from __future__ import annotations
-
 import math
 import os
 import sys

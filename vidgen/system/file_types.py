@@ -1,7 +1,5 @@
 """The table of file types, and descriptions of paths for messages."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable
 from pathlib import Path
@@ -66,7 +64,7 @@ def kind_of(path: str | Path) -> str:
             return "nothing"
         if not path.is_file():
             return "neither a file nor a folder"
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return "nothing"
     return _KINDS.get(path.suffix.lower(), FileKind("a file")).name
 

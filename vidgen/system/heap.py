@@ -4,8 +4,6 @@ glibc returns the buffers of a frame to the system as soon as they are free, and
 That takes a seventh of the time, and more with several threads.
 """
 
-from __future__ import annotations
-
 import ctypes
 import functools
 import os

@@ -1,7 +1,5 @@
 """The option `keep`, which names what a result keeps of its footage. Imports no library, since the command line needs it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from vidgen.errors import ConfigError

@@ -1,7 +1,5 @@
 """The parts that a room needs from one above or beside it. It asks for them by name, and imports them only then."""
 
-from __future__ import annotations
-
 import pkgutil
 from typing import Any, Literal
 

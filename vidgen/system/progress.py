@@ -1,16 +1,13 @@
 """Progress reporting: the library reports here, and a display, if any, shows it."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from contextvars import ContextVar
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from vidgen.errors import printable
 
-Item = TypeVar("Item")
 Update = Callable[[int], None]
 """Called with the number of finished items."""
 ONCE = {"once": True}
@@ -72,7 +69,7 @@ def task(what: str, total: int | None = None) -> Iterator[Update]:
         yield update
 
 
-def follow(items: Iterable[Item], what: str, total: int | None = None) -> Iterator[Item]:
+def follow[Item](items: Iterable[Item], what: str, total: int | None = None) -> Iterator[Item]:
     """Iterate over the items as a `task`."""
     with task(what, total) as update:
         for count, item in enumerate(items, 1):

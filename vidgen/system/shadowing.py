@@ -1,7 +1,5 @@
 """Notices a user's own module that hides the package `flow`, which is installed with vidgen."""
 
-from __future__ import annotations
-
 import importlib.util
 import os
 

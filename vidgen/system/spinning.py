@@ -5,8 +5,6 @@ thread it waits for. GNU OpenMP reads its spin time only when it is loaded, but 
 than CPUs. So a few extra threads that only sleep are a switch, and one that changes no result.
 """
 
-from __future__ import annotations
-
 import atexit
 import collections
 import functools

@@ -5,8 +5,6 @@ classes. Every option is a field: `label_encoding` is `--label-encoding` on the 
 names have a trailing underscore, which is hidden elsewhere: `class_` is `--class`.
 """
 
-from __future__ import annotations
-
 import inspect
 import logging
 import os

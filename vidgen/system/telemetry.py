@@ -1,7 +1,5 @@
 """Keeps libraries from sending usage statistics to their makers, which they do by default."""
 
-from __future__ import annotations
-
 import importlib
 import os
 import sys

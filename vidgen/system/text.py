@@ -1,7 +1,5 @@
 """Bytes as text, however an editor or a spreadsheet saved them."""
 
-from __future__ import annotations
-
 import json
 
 

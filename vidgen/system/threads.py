@@ -3,20 +3,15 @@
 They leave no reference cycles: a codec in one keeps its threads, and a forked process that collects it waits for them forever.
 """
 
-from __future__ import annotations
-
 import _thread
 import queue
 import sys
 from collections.abc import Callable, Generator, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
-from typing import Any, Generic, TypeVar
-
-Item = TypeVar("Item")
-Key = TypeVar("Key")
+from typing import Any
 
 
-class _Channel(Generic[Item]):
+class _Channel[Item]:
     """A bounded queue that is safe to interrupt at any moment, as by Ctrl-C.
 
     `queue.Queue` is not: an exception from a signal handler can leave its lock held or a waiting thread asleep, which causes a
@@ -84,7 +79,7 @@ class _Thread:
             self._running.release()
 
 
-class prefetch(Iterator[Item]):  # noqa: N801 - used like a function; a generator could not be closed safely from another thread
+class prefetch[Item](Iterator[Item]):  # noqa: N801 - used like a function; a generator could not be closed safely from another thread
     """The items of an iterator, computed by a thread up to `depth` ahead; its errors are raised here.
 
     It can be closed at any time; another thread waiting for an item then sees the end.
@@ -183,7 +178,7 @@ class BackgroundWriter:
             self._waiting.done()
 
 
-def in_order(prepare: Callable[[Key], Item], keys: Iterator[Key], workers: int) -> Generator[Item, None, None]:
+def in_order[Key, Item](prepare: Callable[[Key], Item], keys: Iterator[Key], workers: int) -> Generator[Item]:
     """prepare(key) for each key in order, by `workers` threads a little ahead; 0 prepares each on demand."""
     if workers == 0:
         yield from (prepare(key) for key in keys)
@@ -202,7 +197,7 @@ def in_order(prepare: Callable[[Key], Item], keys: Iterator[Key], workers: int) 
                 future.cancel()
 
 
-def _submitted(pool: ThreadPoolExecutor, prepare: Callable[[Key], Item], keys: Iterator[Key]) -> Iterator[Future[Item]]:
+def _submitted[Key, Item](pool: ThreadPoolExecutor, prepare: Callable[[Key], Item], keys: Iterator[Key]) -> Iterator[Future[Item]]:
     """An error of the keys becomes the last future, so that it is raised after the items before it."""
     try:
         for key in keys:

@@ -1,7 +1,5 @@
 """Settings of the whole process, which only vidgen's own programs make. A program that imports vidgen keeps its own."""
 
-from __future__ import annotations
-
 import atexit
 import gc
 import os

@@ -1,7 +1,5 @@
 """How well each discriminator of a run tells generated frames from real ones."""
 
-from __future__ import annotations
-
 import logging
 import re
 import statistics

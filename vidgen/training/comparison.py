@@ -1,7 +1,5 @@
 """Tells whether a training on paired video has worked: how close its results come to the targets, beside the inputs."""
 
-from __future__ import annotations
-
 import itertools
 import logging
 import math

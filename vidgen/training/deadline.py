@@ -1,7 +1,5 @@
 """Refuses a training as soon as it is clear that it cannot keep its time limit."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Runs a trainer to the end of its schedule, which it keeps within a time limit. Every run folder is trained through it."""
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Callable
 from contextlib import closing

@@ -1,7 +1,5 @@
 """What a planned training would need, without running it."""
 
-from __future__ import annotations
-
 import logging
 from dataclasses import replace
 from typing import Any

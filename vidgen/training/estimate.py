@@ -1,7 +1,5 @@
 """Estimate the needs of a run without training: parameters, shapes, memory."""
 
-from __future__ import annotations
-
 import copy
 import math
 from typing import Any

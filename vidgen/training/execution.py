@@ -1,7 +1,5 @@
 """Runs a prepared training in its folder: starts or resumes it, keeps it within its time, and reports how it ended."""
 
-from __future__ import annotations
-
 import logging
 import math
 import os

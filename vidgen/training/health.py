@@ -1,7 +1,5 @@
 """The state of a run folder: what is intact, what is damaged, and whether training can resume."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Frames that training never sees: how far generated ones are from them, and which weights came closest."""
 
-from __future__ import annotations
-
 import statistics
 from collections.abc import Iterator, Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The log of a run, `metrics.jsonl`: one line of JSON per step, which only grows while the run continues."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

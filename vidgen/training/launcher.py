@@ -1,7 +1,5 @@
 """torchrun, which starts the processes of a training, without its traceback: their own messages are enough."""
 
-from __future__ import annotations
-
 import logging
 import signal
 import sys

@@ -4,8 +4,6 @@ Every random number of a step comes from (seed, step, window, clip). Learning ra
 and step. So a run that was killed and resumed from any checkpoint is the same run, bit for bit on one machine.
 """
 
-from __future__ import annotations
-
 import hashlib
 import itertools
 import math

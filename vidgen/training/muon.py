@@ -8,8 +8,6 @@ al., "Muon is Scalable for LLM Training", 2025, section 2.2 (the factor that let
 on the matrix of scalar products instead of the kernel, with the same result in a fraction of the time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Any
 

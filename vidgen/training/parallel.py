@@ -4,8 +4,6 @@ A step's clips are divided among the processes, and every loss is divided by the
 two processes give the same losses.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 `plan` opens no clip and no model, and writes nothing. All that it knows about them is in its arguments.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Finds the problems of a run that need no network to be found, and reports them together. Does not import torch."""
 
-from __future__ import annotations
-
 import logging
 import os
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Opens the data of a plan, and builds its networks."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import contextmanager
@@ -106,7 +104,7 @@ class Prepared:
     def measure(self, limit: TimeLimit | None = None) -> Pace:
         """Measure the cost of the run's steps here, within a share of the limit or a few seconds."""
 
-        def batches(stage: Stage, steps: Iterable[int]) -> Generator[Groups, None, None]:
+        def batches(stage: Stage, steps: Iterable[int]) -> Generator[Groups]:
             return in_order(lambda step: self.groups(stage, step), iter(steps), self.settings.data.workers)
 
         seconds = _MEASURING_SECONDS if limit is None else limit.for_measuring

@@ -3,8 +3,6 @@
 Each kind of data has a default recipe. An initial model names its own instead, in `ModelConfig.recipes`.
 """
 
-from __future__ import annotations
-
 import logging
 import math
 import os

@@ -1,7 +1,5 @@
 """Files and messages of a run while it trains: log lines, sample images, checkpoints, a progress bar."""
 
-from __future__ import annotations
-
 import json
 import logging
 import math

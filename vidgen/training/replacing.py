@@ -4,8 +4,6 @@ It waits in a folder `replaced-N` inside the new run, where it is a run of its o
 checkpoint, the old run moves back. Files are only renamed, so that this also works on a full disk.
 """
 
-from __future__ import annotations
-
 import itertools
 import logging
 import os

@@ -1,7 +1,5 @@
 """Checks that a run is resumed with what it was started with."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterator, Mapping
 from dataclasses import replace

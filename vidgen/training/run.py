@@ -5,8 +5,6 @@ A run folder has `config.yaml` (resolved), `metrics.jsonl` (one line per step), 
 `plan.json` says where the configuration came from, or why it was chosen for some clips.
 """
 
-from __future__ import annotations
-
 import itertools
 import json
 import math
@@ -280,14 +278,14 @@ class Folder:
         try:
             origin = json.loads(paths.read_bounded(self.plan, _MAX_PLAN_BYTES))["origin"]
             return Origin(origin["included"], tuple(map(str, origin["keys"])))
-        except (InputError, ValueError, TypeError, KeyError, RecursionError):
+        except InputError, ValueError, TypeError, KeyError, RecursionError:
             return Origin()
 
     def read_reminders(self) -> list[str]:
         """Return the doubts with which a stored plan began its run, and which would refuse a new one; none without a plan."""
         try:
             return [str(text) for text in json.loads(paths.read_bounded(self.plan, _MAX_PLAN_BYTES))["reminders"]]
-        except (InputError, ValueError, TypeError, KeyError, RecursionError):
+        except InputError, ValueError, TypeError, KeyError, RecursionError:
             return []
 
     def check_keeps(self, inputs: Iterable[Path]) -> None:

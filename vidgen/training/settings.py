@@ -1,7 +1,5 @@
 """The settings in the configuration of a run. Needs no torch."""
 
-from __future__ import annotations
-
 import functools
 import logging
 import operator
@@ -9,7 +7,7 @@ import os
 import re
 from collections.abc import Collection, Mapping
 from pathlib import Path
-from typing import Annotated, Any, ClassVar, Literal, Self, TypeVar
+from typing import Annotated, Any, ClassVar, Literal, Self
 
 from pydantic import BeforeValidator, Field, create_model
 
@@ -26,7 +24,6 @@ log = logging.getLogger(__name__)
 
 REDUCES_FRAMES = "model.generator.reduces_frames"
 
-S = TypeVar("S", bound=Settings)
 
 OWN_FOLDER = Path("$RUN")
 """At the start of `data.root`, the folder of the configuration. A run that holds its data can so be moved."""
@@ -189,7 +186,7 @@ def stated_keys(settings: Settings, prefix: str = "") -> list[str]:
     return keys
 
 
-def with_values_of(stored: S, given: Settings, keys: Collection[str], prefix: str = "") -> S:
+def with_values_of[S: Settings](stored: S, given: Settings, keys: Collection[str], prefix: str = "") -> S:
     """Return stored settings with the values that others have at some key paths. A section of another kind is taken whole."""
     changes = {}
     for name, value in given:

@@ -4,8 +4,6 @@ On a shared machine, no measurement in seconds is repeatable. So the cost of a s
 hardly changes, and the ratio between CPU time and elapsed time is measured continuously.
 """
 
-from __future__ import annotations
-
 import copy
 import logging
 import math
@@ -42,7 +40,7 @@ _TOLERANCE = 0.02
 _MEMORY_SECONDS = 120.0
 """Time over which the speed of the machine is averaged."""
 
-StageBatches = Callable[[Stage, Iterable[int]], Generator[Groups, None, None]]
+StageBatches = Callable[[Stage, Iterable[int]], Generator[Groups]]
 """A stage and numbers of its steps -> this process's groups of clips for each of them, loaded as in training."""
 
 

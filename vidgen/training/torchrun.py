@@ -1,7 +1,5 @@
 """A run in several processes, on one host or many."""
 
-from __future__ import annotations
-
 import logging
 import os
 import signal

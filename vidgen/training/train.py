@@ -3,8 +3,6 @@
 paths ─► `vidgen.training.survey` ─► `plan` ─► `preparation` ─► `execution`, or `dry_run`
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """The command line as its users meet it: what is printed where, and which exit code ends it."""
 
-from __future__ import annotations
-
 import json
 import logging
 import os

@@ -1,7 +1,5 @@
 """The short help, the whole one, and the answers to the names of jobs."""
 
-from __future__ import annotations
-
 import re
 import shlex
 

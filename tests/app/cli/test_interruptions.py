@@ -1,7 +1,5 @@
 """Ctrl-C and SIGTERM end a command at whatever moment they come, also while Python runs what no exception leaves."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

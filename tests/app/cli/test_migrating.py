@@ -1,7 +1,5 @@
 """Every piece of advice for users of vid2vid, pix2pixHD and SinGAN works when it is followed."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -1,7 +1,5 @@
 """The flags and scripts of vid2vid, pix2pixHD and SinGAN are answered with equivalents that exist."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """What commands answer to people."""
 
-from __future__ import annotations
-
 from vidgen.app.commands.answers import labels, run, written_video
 
 

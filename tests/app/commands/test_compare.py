@@ -1,7 +1,5 @@
 """Videos next to each other: panels in step, or an error that says why not."""
 
-from __future__ import annotations
-
 import json
 import re
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """`vidgen deflicker` writes maps as they came, and never averages ids."""
 
-from __future__ import annotations
-
 import json
 import tracemalloc
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """The demo makes everything it shows, whole."""
 
-from __future__ import annotations
-
 import base64
 import html
 import re

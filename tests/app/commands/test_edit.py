@@ -1,7 +1,5 @@
 """Editing as a user meets it: maps in, changed maps and the image of them out, one clear line for every fault."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

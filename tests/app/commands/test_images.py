@@ -1,7 +1,5 @@
 """animate, sample, super-resolve, harmonize, edit and paint as their users meet them."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from pathlib import Path

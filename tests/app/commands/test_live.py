@@ -1,7 +1,5 @@
 """Live translation: the newest frame wins, nobody slow holds it up, and what goes wrong is one line."""
 
-from __future__ import annotations
-
 import io
 import json
 import os

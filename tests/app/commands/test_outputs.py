@@ -1,7 +1,5 @@
 """Wherever a command is told to write, it writes there or says in one line why not; and what lay there before is not lost."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

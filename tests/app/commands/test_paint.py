@@ -1,7 +1,5 @@
 """Drawings in the colors of a style image, as a user meets it: images, folders, videos, sheets; and what is refused."""
 
-from __future__ import annotations
-
 import logging
 from fractions import Fraction
 from pathlib import Path

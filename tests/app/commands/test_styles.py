@@ -1,7 +1,5 @@
 """Styles as a user meets them: found in a data set, chosen by class, object or reference, and seen in the image."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

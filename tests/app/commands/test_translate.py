@@ -1,7 +1,5 @@
 """Translation as a user meets it: any length, size and timing in, the same out; known first frames; many inputs; bad inputs."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

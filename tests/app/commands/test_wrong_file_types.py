@@ -1,7 +1,5 @@
 """What is given in the place of something else is named, and so is what was wanted."""
 
-from __future__ import annotations
-
 import shlex
 from fractions import Fraction
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Batches of many clips: each exactly once done or listed with its reason, whatever dies in between."""
 
-from __future__ import annotations
-
 import errno
 import json
 import os

@@ -1,7 +1,5 @@
 """Batches on a Ray cluster: two machines in one, of which one is killed; and clusters that are not there."""
 
-from __future__ import annotations
-
 import socket
 import threading
 import time

@@ -1,7 +1,5 @@
 """No command writes over a file that it reads, however that file was named."""
 
-from __future__ import annotations
-
 import importlib
 import os
 import shlex

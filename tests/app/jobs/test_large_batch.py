@@ -1,7 +1,5 @@
 """Two thousand clips through the command line, some spoiled, while workers and drivers die: nothing is lost, or done twice."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

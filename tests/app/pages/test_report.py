@@ -1,7 +1,5 @@
 """The page on scores and runs: whole, honest, and deaf to what names and files try to make it do."""
 
-from __future__ import annotations
-
 import base64
 import html
 import json

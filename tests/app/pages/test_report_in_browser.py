@@ -1,7 +1,5 @@
 """The pages in a real browser: videos stay together, views show what they say, nothing is cut off, nothing is fetched."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from fractions import Fraction

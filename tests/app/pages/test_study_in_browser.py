@@ -1,7 +1,5 @@
 """The page of a study in a real browser: simulated people answer by its keys, and their files say what they know."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """The Check mode shows the crops of an object that melts, and the frames of a shot that decays."""
 
-from __future__ import annotations
-
 import io
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Edits in the studio: objects that move by keys, painted layers, and projects that travel."""
 
-from __future__ import annotations
-
 import io
 import json
 import shutil

@@ -1,7 +1,5 @@
 """The studio beside clips: commands for single images, with forms from their tasks, and models that read drawings."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What the studio makes of dropped files, and that the command of each result makes that result."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import shutil

@@ -3,8 +3,6 @@
 With VIDGEN_SCREENSHOTS set to a folder, the tests leave pictures of the page there, 1440 and 400 pixels wide.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterator

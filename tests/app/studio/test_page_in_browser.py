@@ -1,7 +1,5 @@
 """The studio in a real browser."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

@@ -1,7 +1,5 @@
 """Projects of the studio that move between machines, and whether their model is up to date."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """The studio's server: projects, painted frames and images while somebody draws. Its page is tested in test_page_in_browser.py."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import mimetypes

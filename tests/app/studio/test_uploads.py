@@ -1,7 +1,5 @@
 """Uploads that are too large, stopped or full of side files, and two studios in one folder."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import os

@@ -1,7 +1,5 @@
 """`vidgen deflicker` on tiny clips whose motion and flicker are known exactly."""
 
-from __future__ import annotations
-
 import itertools
 import re
 from fractions import Fraction

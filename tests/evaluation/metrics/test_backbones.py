@@ -1,7 +1,5 @@
 """Pretrained networks, filled at random: the same tensors in an independent implementation give the same numbers."""
 
-from __future__ import annotations
-
 import copy
 import math
 from collections.abc import Mapping

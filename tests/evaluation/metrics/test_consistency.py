@@ -1,7 +1,5 @@
 """Whether things stay themselves. Only tests with `real_weights` have DINOv2, whatever is on the machine."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The decay of long video. Only tests with `real_weights` have DINOv2."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import cv2

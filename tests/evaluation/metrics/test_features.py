@@ -1,7 +1,5 @@
 """Distances of features: by hand on known vectors, and on photos with the network that a package brings."""
 
-from __future__ import annotations
-
 import math
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What makes a video look better or worse than it is: threads, intros, still passages, bars, and a frame too late."""
 
-from __future__ import annotations
-
 import re
 
 import cv2

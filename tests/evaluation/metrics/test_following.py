@@ -1,7 +1,5 @@
 """Fast motion is no flicker, and no fault hides behind it."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Bars, borders, size and dither hardly change the steadiness. A caption hides some flicker, and H.264 removes some."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from pathlib import Path
 

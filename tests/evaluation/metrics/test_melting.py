@@ -1,7 +1,5 @@
 """Objects that melt, pop or turn into something else."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import cv2

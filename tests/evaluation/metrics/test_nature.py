@@ -1,7 +1,5 @@
 """What is filmed is no fault: each principle on a made-up scene, beside the fault that looks like it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import cv2

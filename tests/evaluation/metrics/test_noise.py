@@ -1,7 +1,5 @@
 """Noise is found however the scene moves, and grain and dither are not."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 import skimage.data

@@ -1,7 +1,5 @@
 """Statistics of answers: against closed forms, published examples, and SciPy."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 import scipy.stats

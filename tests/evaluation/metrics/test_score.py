@@ -1,7 +1,5 @@
 """Scores: a value rests on something, or there is a reason why there is none."""
 
-from __future__ import annotations
-
 import math
 
 import pytest

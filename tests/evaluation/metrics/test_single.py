@@ -1,7 +1,5 @@
 """The three numbers of images made after one: likeness, diversity, copies."""
 
-from __future__ import annotations
-
 import math
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Style retrieval: whether what was painted in a style has its colors."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

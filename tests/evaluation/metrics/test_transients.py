@@ -1,7 +1,5 @@
 """Content that matches neither an earlier nor a later frame."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

@@ -1,7 +1,5 @@
 """Fades and dissolves are cuts; what only resembles them is judged."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 import pytest

@@ -1,7 +1,5 @@
 """The camera and the depth that label maps tell: each step on made-up numbers, then whole drives."""
 
-from __future__ import annotations
-
 import itertools
 
 import numpy as np

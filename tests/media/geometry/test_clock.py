@@ -1,7 +1,5 @@
 """A drive is the same street at any frame rate."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

@@ -1,7 +1,5 @@
 """Planning takes the ground and the distances of houses from a simulator's depth."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

@@ -1,7 +1,5 @@
 """Drawings of poses and faces as the published models were trained on them, and the files of points they come from."""
 
-from __future__ import annotations
-
 import json
 import logging
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Photos become drawings, drawings become distances, and what is neither is told apart."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 import pytest

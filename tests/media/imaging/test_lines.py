@@ -1,7 +1,5 @@
 """Line drawings: what is drawn from images, and how people's drawings are read."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

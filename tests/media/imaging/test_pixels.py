@@ -1,7 +1,5 @@
 """Between uint8 0..255 and float -1..1."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 import torch

@@ -1,7 +1,5 @@
 """Blending with the moved last result: flicker falls, motion stays, cuts stay cuts."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Turning conditions into channels."""
 
-from __future__ import annotations
-
 import pytest
 import torch
 from torch.nn import functional as F

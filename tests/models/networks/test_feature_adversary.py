@@ -1,7 +1,5 @@
 """The discriminators that play beside the feature losses."""
 
-from __future__ import annotations
-
 import pytest
 import torch
 from torch import Tensor, nn

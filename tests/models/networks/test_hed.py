@@ -1,7 +1,5 @@
 """HED: edges lie where they are in the image, weights come under old and new names, and nothing else is taken for them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import cv2

@@ -1,7 +1,5 @@
 """The short way through the first convolution gives what the dense one gives."""
 
-from __future__ import annotations
-
 import pytest
 import torch
 from torch import nn

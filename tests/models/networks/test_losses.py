@@ -1,7 +1,5 @@
 """Losses on inputs whose value is known by hand."""
 
-from __future__ import annotations
-
 import torch
 
 from vidgen.models.networks.losses import gradient_difference, gradient_penalty, perceptual

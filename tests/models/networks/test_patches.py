@@ -1,7 +1,5 @@
 """Images and clips made of patches: what is searched, found, blended and kept."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import pytest

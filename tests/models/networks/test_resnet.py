@@ -1,7 +1,5 @@
 """ResNet-18's features, beside those of timm's own model."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

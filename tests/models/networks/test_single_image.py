@@ -1,7 +1,5 @@
 """Pyramids, exact resizing, level networks and noise paths of single-image generators."""
 
-from __future__ import annotations
-
 import itertools
 import json
 from pathlib import Path

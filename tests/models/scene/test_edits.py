@@ -1,7 +1,5 @@
 """Objects of label maps that move over the time of a clip."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

@@ -1,7 +1,5 @@
 """What every translator must do, run over all of them at tiny width."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

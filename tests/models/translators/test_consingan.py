@@ -1,7 +1,5 @@
 """ConSinGAN: what learns in which stage and how fast, and that its applications work."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

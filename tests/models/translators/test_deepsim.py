@@ -1,7 +1,5 @@
 """Models of one pair, and of two sources: the shipped configurations, made tiny, from training to the edited image."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

@@ -3,8 +3,6 @@
 The formulas say why a number is right; the literals also hold what formulas and code could get wrong together.
 """
 
-from __future__ import annotations
-
 import json
 import math
 from pathlib import Path

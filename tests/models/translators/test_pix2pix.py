@@ -1,7 +1,5 @@
 """What is special to pix2pix and pix2pixHD: noise, statistics, looks, the pool of made images, levels."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The networks and losses of pix2pix and pix2pixHD against the behaviour and the sizes of the originals."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

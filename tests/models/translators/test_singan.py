@@ -1,7 +1,5 @@
 """SinGAN: what its scales learn, what its weights file is enough for, and that a run can stop anywhere."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """SketchyGAN's units, networks and losses behave as the paper says, at tiny width."""
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

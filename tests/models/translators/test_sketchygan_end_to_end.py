@@ -1,7 +1,5 @@
 """SketchyGAN from folders to images: three shapes, each with a color of its own, and sketches that miss their outlines."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Every loss of SketchyGAN as a number: by its formula, written out here, and as a literal; see `test_loss_values`."""
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

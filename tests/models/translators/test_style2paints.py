@@ -1,7 +1,5 @@
 """style2paints: its losses as numbers, what each of them teaches, and that the style goes in and comes out."""
 
-from __future__ import annotations
-
 import logging
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """vid2vid: windows of the temporal discriminators, schedules, losses and blending on constructed inputs."""
 
-from __future__ import annotations
-
 import dataclasses
 import math
 

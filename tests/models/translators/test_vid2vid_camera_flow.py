@@ -1,7 +1,5 @@
 """vid2vid with the camera's flow: all generators, their training data, and sessions."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import cv2

@@ -1,7 +1,5 @@
 """The vid2vid networks against the behaviour and the sizes of the originals."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Flow that is corrected by the conditions."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 import pytest

@@ -1,7 +1,5 @@
 """The generator of labeled clips, with the included weights of its flow and its mask."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

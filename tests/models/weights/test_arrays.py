@@ -1,7 +1,5 @@
 """Files of clusters: the numbers come out as they went in, and nothing in a file is ever run."""
 
-from __future__ import annotations
-
 import os
 import pickle
 from pathlib import Path

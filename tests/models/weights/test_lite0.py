@@ -1,7 +1,5 @@
 """EfficientNet-Lite0 is known by its values, wherever they come from; without them, users learn what to do."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from pathlib import Path

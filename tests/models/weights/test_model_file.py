@@ -1,7 +1,5 @@
 """Model files: what they say of themselves is read, checked, and goes on being read in later versions."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Published checkpoints: read off their shapes, every key accounted for, and they run to the original's output."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

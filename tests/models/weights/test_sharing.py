@@ -1,7 +1,5 @@
 """Files that are meant for other people hold no real frames unless asked to, and no paths."""
 
-from __future__ import annotations
-
 import json
 import zipfile
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Published SinGAN folders: read safely, refused with the reason."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Foreign weights: read without running anything in them; pretrained features loaded by path or refused by name."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import os

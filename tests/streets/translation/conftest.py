@@ -1,7 +1,5 @@
 """The included street, and a small drive for it."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Each format is read by its own tools, and says what the maps say."""
 
-from __future__ import annotations
-
 import configparser
 import json
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Annotations are read with the tools of their conventions, and say what was drawn."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The unit of a depth map is told from its road."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

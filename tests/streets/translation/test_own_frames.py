@@ -1,7 +1,5 @@
 """A drive keeps its frames, times and sound, and gets another weather."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

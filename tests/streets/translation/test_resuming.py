@@ -1,7 +1,5 @@
 """An interrupted street goes on, and ends as if nothing had happened."""
 
-from __future__ import annotations
-
 import io
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Snapshots restore state exactly, and hold nothing but data."""
 
-from __future__ import annotations
-
 import io
 import itertools
 from collections import Counter, defaultdict, deque

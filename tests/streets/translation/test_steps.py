@@ -1,7 +1,5 @@
 """Threads, parts and shared plans change no frame of a street."""
 
-from __future__ import annotations
-
 import io
 import json
 import threading

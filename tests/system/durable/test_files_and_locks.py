@@ -1,7 +1,5 @@
 """Outputs are claimed before the work; temporary files, locks and links lose nothing, whatever is killed and when."""
 
-from __future__ import annotations
-
 import errno
 import json
 import os

@@ -1,7 +1,5 @@
 """Deformations: the published spline, the same for all that belongs together, and labels stay labels."""
 
-from __future__ import annotations
-
 import itertools
 from pathlib import Path
 

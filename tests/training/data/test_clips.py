@@ -1,7 +1,5 @@
 """Training clips: paired, cut, varied and repeatable; data that do not fit are refused by name."""
 
-from __future__ import annotations
-
 import itertools
 import shutil
 import unicodedata

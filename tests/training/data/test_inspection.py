@@ -1,7 +1,5 @@
 """`data check` judges as training does, says what it saw whatever is wrong, and points at what training would not notice."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Well-known data sets become roots for training: what belongs together is paired, and what does not fit is named."""
 
-from __future__ import annotations
-
 import json
 from fractions import Fraction
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Images of people vary in training: gaps and shifts that follow from seed and step alone."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

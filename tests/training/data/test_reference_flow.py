@@ -1,7 +1,5 @@
 """Reference flow of training clips: cached by content, read from files, or from a teacher whose weights must be there."""
 
-from __future__ import annotations
-
 import hashlib
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Data sets in shards: the same frames and losses as from folders, readable by anything that reads tar, and damage is named."""
 
-from __future__ import annotations
-
 import json
 import tarfile
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Sketches and classes of images as conditions: what is paired, what is refused, and how edge maps give way to sketches."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

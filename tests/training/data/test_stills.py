@@ -1,7 +1,5 @@
 """Data sets of single images: paired by name, of any size, side by side; bad files and labels are refused by name."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from pathlib import Path

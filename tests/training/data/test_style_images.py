@@ -1,7 +1,5 @@
 """Training pairs from images alone: the drawing is drawn from the image, and the style is the image itself, varied."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

@@ -1,7 +1,5 @@
 """`data check` reads the folders of well-known tools and systems as they are meant, and leaves out nothing without a word."""
 
-from __future__ import annotations
-
 import shutil
 from fractions import Fraction
 from pathlib import Path

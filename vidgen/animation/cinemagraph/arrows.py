@@ -1,7 +1,5 @@
 """Decide what each arrow means. On sky, water or smoke it steers the flow, and on a solid thing it sends that on a journey."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 All of it follows from the photo and the map, so a saved or painted mask moves like one that was found. Places are x + iy in pixels.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """A person or an animal breathes: the chest or flank swells and rises a little, while the head and the feet stay."""
 
-from __future__ import annotations
-
 import math
 
 import cv2

@@ -1,7 +1,5 @@
 """Decide whether the camera moves by itself, along which path, and through which layers of depth."""
 
-from __future__ import annotations
-
 import logging
 from dataclasses import replace
 from typing import Literal

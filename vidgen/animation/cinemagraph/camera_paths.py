@@ -8,8 +8,6 @@ disparity d at
 Source: Niklaus et al., "3D Ken Burns Effect from a Single Image", SIGGRAPH Asia 2019, with layers for their point cloud.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from functools import cached_property

@@ -4,8 +4,6 @@ Whatever is not recognized as fluid, flame, plant or cloth, and does not hang, i
 lettering overrules all but a flag or a hanging thing, which it is printed on.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cached_property
 

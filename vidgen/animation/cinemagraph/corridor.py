@@ -5,8 +5,6 @@ column. So poles and house corners stay straight, and a camera that goes forward
 in frame widths, as in the street planner.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import ClassVar

@@ -1,7 +1,5 @@
 """Take things out of a photo, with soft edges, and fill in what they hide."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import NamedTuple

@@ -4,8 +4,6 @@ Depth is given as disparity, 1 / distance, which is 0 far away and about 1 at th
 stretches beside whatever is near and was not cut out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import NamedTuple

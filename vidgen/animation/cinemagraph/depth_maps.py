@@ -3,8 +3,6 @@
 Depth is given as relative disparity, 1 / distance, which is 0 at the farthest place and 1 at the nearest.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Outline sky, water and smoke: what the head recognizes patch by patch is fitted to the colors of the photo."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -3,8 +3,6 @@
 A flame is light that is added to what is behind it. Only that light is warped, so a log or a face beside it keeps its shape.
 """
 
-from __future__ import annotations
-
 import math
 
 import cv2

@@ -1,7 +1,5 @@
 """Draw what flows or ripples, in a seamless loop. Pixels outside its region stay the same, bit for bit."""
 
-from __future__ import annotations
-
 import functools
 import math
 from typing import NamedTuple

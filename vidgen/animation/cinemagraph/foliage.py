@@ -4,8 +4,6 @@ The sky or water right around it stretches into what it uncovers. The warp is 0 
 from it, so trunks and walls hold it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import cv2

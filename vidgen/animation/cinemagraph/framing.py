@@ -1,7 +1,5 @@
 """Choose what a loop shows of its photo, also at another shape. Nothing is stretched."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

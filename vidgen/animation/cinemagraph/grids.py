@@ -3,8 +3,6 @@
 Lengths are in *extents*, so that they hold at any resolution. A grid is given by its *cells* along one extent.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import cv2

@@ -1,7 +1,5 @@
 """What a photo shows, patch by patch: linear heads on the features of DINOv2. `head.md` says what they learned from."""
 
-from __future__ import annotations
-
 import math
 from pathlib import Path
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """A solid thing travels along an arrow with its shadow, before a filled background. At the end it dissolves into its start."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Outline flames and lightning by their brightness, inside the rough area where the head sees them. Masks are bool [H,W]."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

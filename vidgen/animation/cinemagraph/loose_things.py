@@ -1,7 +1,5 @@
 """What would swing in a breeze: blooms, leaves and things that hang, if the photo is about them and nobody holds or wears them."""
 
-from __future__ import annotations
-
 from functools import cached_property
 from typing import NamedTuple
 

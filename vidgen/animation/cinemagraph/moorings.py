@@ -3,8 +3,6 @@
 A bench or a car on the shore has the same surroundings, so an ImageNet classifier tells whether a thing is a boat.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import torch
 

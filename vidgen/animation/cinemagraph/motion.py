@@ -1,7 +1,5 @@
 """How the regions of a photo move: a steady velocity field from their kinds, shapes and streaks, and from a user's arrows."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

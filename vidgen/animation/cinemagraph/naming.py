@@ -3,8 +3,6 @@
 OWL-ViT is sure of only a few in a row of lanterns, but has a faint box on most. Those count if DINOv2 sees the same in them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import cached_property
 from typing import NamedTuple

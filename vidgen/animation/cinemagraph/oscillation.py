@@ -6,8 +6,6 @@ The complex amplitudes A_k are maps over the photo: a "spectral volume" in Li et
 learn it; here it comes from filtered noise, as in Chuang et al., "Animating Pictures with Stochastic Motion Textures", 2005.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 

@@ -3,8 +3,6 @@
 A cut through a person tears them apart as soon as the camera moves, so a doubtful outline is dropped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cached_property
 from typing import NamedTuple

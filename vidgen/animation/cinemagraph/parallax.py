@@ -1,7 +1,5 @@
 """Draw the layers of a photo as a moving camera sees them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

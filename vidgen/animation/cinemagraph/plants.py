@@ -4,8 +4,6 @@ SAM gets a box around each bloom that the head sees, the largest first, and then
 The number of prompts is limited, so most of a meadow stays foliage.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

@@ -6,8 +6,6 @@ wisps are tiles of noise that scroll by a whole number of tiles in a loop. Lengt
 Source: Bridson et al., "Curl-Noise for Procedural Fluid Flow", SIGGRAPH 2007.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import cv2

@@ -1,7 +1,5 @@
 """Point at what should move, by a click or a word."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Sequence
 from typing import Literal, NamedTuple, get_args

@@ -1,7 +1,5 @@
 """What moves in a photo, as a map of kinds, uint8 [H,W]: found, restricted, saved and read."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from enum import IntEnum

@@ -1,7 +1,5 @@
 """Draw a seamless loop from a photo and its motion, layer by layer, and show it through the camera."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Protocol

@@ -1,7 +1,5 @@
 """Signs in the pixels of a photo that something must not bend, or that nobody would see it bend."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -6,8 +6,6 @@ around it. Sky and water take up that stretch over a long way, where nobody sees
 Source: Chuang et al., "Animating Pictures with Stochastic Motion Textures", SIGGRAPH 2005.
 """
 
-from __future__ import annotations
-
 import math
 
 import cv2

@@ -1,7 +1,5 @@
 """Find what surrounds a traveling thing: its ground and horizon, its shadow or reflection, and what it will pass behind."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -4,8 +4,6 @@ A moving camera looks beyond the edges of the photo. The frame is cropped to hid
 room. What still comes into view there is made up. Margins are [[left, top], [right, bottom]] in pixels, and count inward.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

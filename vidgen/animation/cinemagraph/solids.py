@@ -4,8 +4,6 @@ SAM answers a point with a part, such as a door or a sail. So it is given the bo
 if that is on this machine, and otherwise from the head.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Iterator, Sequence
 from functools import cached_property

@@ -1,7 +1,5 @@
 """From a photo and a user's corrections to its motion."""
 
-from __future__ import annotations
-
 import logging
 import math
 from collections.abc import Mapping, Sequence

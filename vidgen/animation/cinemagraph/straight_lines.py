@@ -1,7 +1,5 @@
 """The lines of a photo that a viewer expects to stay straight: poles, rails, door frames, table edges and the horizon."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

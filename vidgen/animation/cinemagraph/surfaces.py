@@ -9,8 +9,6 @@ Sources: Terzopoulos, "The Computation of Visible-Surface Representations", PAMI
 "A Line-Structure-Preserving Approach to Image Resizing", CVPR 2012.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Bodies in the wind. A bloom or a lantern turns about its hold and keeps its shape; waves run through cloth."""
 
-from __future__ import annotations
-
 import cmath
 import math
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """One wind for the whole photo, and how things answer it."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from vidgen.animation.cinemagraph.oscillation import Oscillation, random_phase, traveling

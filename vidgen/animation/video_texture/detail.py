@@ -10,8 +10,6 @@ Source: Kwatra et al., "Texture Optimization for Example-Based Synthesis", SIGGR
 By-Example Noise using a Histogram-Preserving Blending Operator", 2018, for blending without loss of contrast.
 """
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections.abc import Callable, Iterator, Sequence

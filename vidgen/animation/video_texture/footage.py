@@ -1,7 +1,5 @@
 """Prepares a clip for learning: one shot, from a steady camera, with a mask of what moves."""
 
-from __future__ import annotations
-
 import functools
 import hashlib
 import itertools

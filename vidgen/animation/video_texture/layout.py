@@ -3,8 +3,6 @@
 The still picture is synthesized anew from its own patches, and each patch brings along how it moves.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import torch
 

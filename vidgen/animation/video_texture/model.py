@@ -1,7 +1,5 @@
 """A trained model of a clip, which draws new video of any length."""
 
-from __future__ import annotations
-
 import functools
 import math
 from collections.abc import Iterator

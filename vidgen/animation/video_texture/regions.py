@@ -1,7 +1,5 @@
 """Finds the part of a photo that shows what moves in a clip."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 

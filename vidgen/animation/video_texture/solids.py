@@ -4,8 +4,6 @@ They play as a loop of the clip's own frames, at a speed that varies. One side o
 under a rolling shutter whose direction varies too. So a flag takes shapes that no frame has, and yet stays in one piece.
 """
 
-from __future__ import annotations
-
 import functools
 import math
 from collections.abc import Iterable, Iterator

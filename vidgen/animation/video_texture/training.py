@@ -1,7 +1,5 @@
 """Trains a model on one clip within a time limit."""
 
-from __future__ import annotations
-
 import logging
 import sys
 import time
@@ -188,7 +186,7 @@ class _Training:
     def measure_pace(self) -> timing.Pace:
         """Time a few steps on a copy of the model."""
 
-        def batches(stage: Stage, steps: Iterable[int]) -> Generator[Groups, None, None]:
+        def batches(stage: Stage, steps: Iterable[int]) -> Generator[Groups]:
             return (self._groups for _ in steps)
 
         trainer = self.trainer

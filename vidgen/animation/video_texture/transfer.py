@@ -5,8 +5,6 @@ clip's cells that look like it. The model draws in this scene, and its frames ge
 does not replace of the photo's detail drifts with the clip's current.
 """
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections.abc import Iterator

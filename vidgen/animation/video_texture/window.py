@@ -1,7 +1,5 @@
 """The part of a picture in which a model draws."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

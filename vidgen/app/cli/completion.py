@@ -1,7 +1,5 @@
 """`vidgen completion`: print a shell completion script for commands and options."""
 
-from __future__ import annotations
-
 import click
 from click.shell_completion import get_completion_class
 

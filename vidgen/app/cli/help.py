@@ -1,7 +1,5 @@
 """What the help shows first, how it groups the rest, and what a mistaken command is pointed to."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 USUAL_HEADING = "Usual options"

@@ -4,8 +4,6 @@ Both raise an exception in the Python code that is running. In some places it is
 references, and in code called from C that ignores errors, such as `__getattr__` in `hasattr`.
 """
 
-from __future__ import annotations
-
 import _thread
 import signal
 import sys

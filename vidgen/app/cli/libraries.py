@@ -1,7 +1,5 @@
 """Tells a broken installation from a bug."""
 
-from __future__ import annotations
-
 import sys
 
 from vidgen.errors import VidgenError

@@ -1,7 +1,5 @@
 """Converts a task to a click command: fields become options or arguments, with their docstrings as help."""
 
-from __future__ import annotations
-
 import functools
 import inspect
 import logging
@@ -11,7 +9,6 @@ import re
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
-from types import UnionType
 from typing import Annotated, Any, Literal, Union, get_args, get_origin
 
 import click
@@ -276,7 +273,7 @@ def _shape(annotation: Any, metadata: Sequence[Any]) -> tuple[Any, Sequence[Any]
     if get_origin(annotation) is Annotated:
         inner, *further = get_args(annotation)
         return _shape(inner, [*further, *metadata])
-    if get_origin(annotation) in (Union, UnionType):
+    if get_origin(annotation) is Union:
         (inner,) = (part for part in get_args(annotation) if part is not type(None))
         return _shape(inner, metadata)
     return annotation, metadata

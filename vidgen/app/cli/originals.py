@@ -1,7 +1,5 @@
 """Answers the flags of NVIDIA's vid2vid and pix2pixHD, and those of SinGAN, with their equivalents in vidgen."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 

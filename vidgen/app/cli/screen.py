@@ -1,7 +1,5 @@
 """Output of commands: results on stdout, log and errors on stderr."""
 
-from __future__ import annotations
-
 import json
 import logging
 import os

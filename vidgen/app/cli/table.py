@@ -3,8 +3,6 @@
 `vidgen --help` reads only this.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Short text results: the output, a description, and the next step. Details are in the JSON result."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Mapping, Sequence
 from pathlib import Path

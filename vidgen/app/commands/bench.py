@@ -1,7 +1,5 @@
 """`vidgen bench`: measure the speed of a model on this machine."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The included translators and configurations, read as text to avoid heavy imports."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Mapping

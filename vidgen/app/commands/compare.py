@@ -1,7 +1,5 @@
 """Side-by-side comparison of videos: a page with a synchronized player, or a video of labeled panels."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Annotated, Any
 

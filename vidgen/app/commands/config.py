@@ -1,7 +1,5 @@
 """`vidgen config`: check, print and create configuration files, and print their JSON schema."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from pathlib import Path

@@ -3,8 +3,6 @@
 torch is imported only to read a training configuration.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Annotated, Any, Literal

@@ -1,7 +1,5 @@
 """The demo command, and its demo of a clip: labeled from one painted frame, learned, and rendered from edited label maps."""
 
-from __future__ import annotations
-
 import logging
 import os
 import time

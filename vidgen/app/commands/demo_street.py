@@ -1,7 +1,5 @@
 """The demo on procedural streets: fine-tune the included model, translate an unseen street, and evaluate it."""
 
-from __future__ import annotations
-
 import logging
 import time
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """The quick demo, which shows the three jobs: a street from label maps, a photo that moves, and flicker that is found."""
 
-from __future__ import annotations
-
 import logging
 from pathlib import Path
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """`vidgen doctor`: describe the environment for a bug report, or check a run."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Annotated, Any
 

@@ -1,7 +1,5 @@
 """`vidgen models download`: fetch pretrained networks ahead of their first use."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any
 
 from vidgen.errors import ConfigError

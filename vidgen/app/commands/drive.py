@@ -1,7 +1,5 @@
 """`vidgen data drive`: label maps for those who have none."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from fractions import Fraction
 from functools import partial

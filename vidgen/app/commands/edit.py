@@ -1,7 +1,5 @@
 """Edit the objects of a label map, and render the result with a trained model."""
 
-from __future__ import annotations
-
 import itertools
 import logging
 import os

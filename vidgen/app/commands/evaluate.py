@@ -58,7 +58,7 @@ def _numbers(text: str) -> str:
 def _rate(text: str) -> str:
     try:
         Fraction(text)
-    except (ValueError, ZeroDivisionError):
+    except ValueError, ZeroDivisionError:
         raise ValueError("expected frames per second, such as 12 or 30000/1001") from None
     return text
 

@@ -1,7 +1,5 @@
 """`vidgen export`: export a model to run without vidgen."""
 
-from __future__ import annotations
-
 import itertools
 from dataclasses import replace
 from pathlib import Path

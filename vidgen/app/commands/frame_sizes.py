@@ -1,7 +1,5 @@
 """Frame sizes as options, written as WIDTHxHEIGHT."""
 
-from __future__ import annotations
-
 import re
 from typing import Annotated
 

@@ -1,7 +1,5 @@
 """Commands as Python functions."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from vidgen.system.tasks import Task

@@ -1,7 +1,5 @@
 """`vidgen jobs`: show the status of a batch, and rerun failed inputs."""
 
-from __future__ import annotations
-
 import importlib.util
 from collections.abc import Mapping
 from contextlib import chdir

@@ -1,7 +1,5 @@
 """`vidgen keyframes`: a whole clip in the style of a few frames that were painted over."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """`vidgen label`: label a whole clip from a name, a click, a box or a painted frame, or a drive by itself."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Annotated, Any

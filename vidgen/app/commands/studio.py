@@ -1,7 +1,5 @@
 """`vidgen studio`: a browser page for streets, photos, steadiness and the objects of a clip."""
 
-from __future__ import annotations
-
 import logging
 import os
 import secrets

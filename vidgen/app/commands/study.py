@@ -1,7 +1,5 @@
 """`vidgen study`: create a perceptual study and summarize its answers."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Annotated, Any, Literal

@@ -1,7 +1,5 @@
 """Style images from the command line."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from pathlib import Path

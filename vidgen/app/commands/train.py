@@ -1,7 +1,5 @@
 """`vidgen train`: train a model on your own clips, or from a configuration."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Annotated, Any

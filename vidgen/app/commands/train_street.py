@@ -1,7 +1,5 @@
 """`vidgen train --street` with a time limit: fine-tune the street's generator on footage without label maps."""
 
-from __future__ import annotations
-
 import hashlib
 import time
 from pathlib import Path

@@ -87,7 +87,7 @@ def can_only_be_photos(task: PhotoTask) -> bool:
         if not (folder.is_dir() and has_several_sizes(folder)):
             return False
         return is_shaded(images.read_image(folder / DataSet(folder).images[0]))
-    except (ConfigError, InputError):  # reported when it is read as a video
+    except ConfigError, InputError:  # reported when it is read as a video
         return False
 
 
@@ -177,7 +177,7 @@ def _recorded_weathers(task: PhotoTask) -> dict[str, str]:
     try:
         record = json.loads(sidecar_path(task.output).read_bytes())
         return dict(record["weathers"]) if record["light"] == task.light else {}
-    except (OSError, ValueError, LookupError, TypeError):
+    except OSError, ValueError, LookupError, TypeError:
         return {}
 
 

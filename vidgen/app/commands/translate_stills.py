@@ -1,14 +1,12 @@
 """`vidgen translate` of a folder whose images differ in size, as KITTI's do. Each is translated alone, and all are one data set."""
 
-from __future__ import annotations
-
 import json
 import logging
 import re
 import tempfile
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
-from typing import Any, Protocol, Self, TypeVar
+from typing import Any, Protocol, Self
 
 from vidgen.errors import ConfigError, InputError, printable
 from vidgen.media import images, paths
@@ -45,16 +43,13 @@ class StillsTask(Protocol):
     def places(self) -> list[durable.Output]: ...
 
 
-Task = TypeVar("Task", bound=StillsTask)
-
-
 def are_stills(task: StillsTask) -> bool:
     """Tell whether a task reads a folder of images that cannot be one video, and writes a folder."""
     folder = Path(task.clip).expanduser()
     return folder.is_dir() and output_place(task.output).kind == "folder" and has_several_sizes(folder)
 
 
-def translate_stills(task: Task, translate: Callable[[Task, durable.Claim], dict[str, Any]]) -> dict[str, Any]:
+def translate_stills[Task: StillsTask](task: Task, translate: Callable[[Task, durable.Claim], dict[str, Any]]) -> dict[str, Any]:
     """Fill the claimed outputs of a task with the result of each image, and return the content of their JSON file.
 
     Raises:

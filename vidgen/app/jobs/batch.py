@@ -1,7 +1,5 @@
 """Runs a batch: finds the remaining clips, passes them to workers, and records the results."""
 
-from __future__ import annotations
-
 import functools
 import logging
 import os

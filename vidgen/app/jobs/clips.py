@@ -1,7 +1,5 @@
 """The clips of a batch: their inputs, and where their results go."""
 
-from __future__ import annotations
-
 import difflib
 import filecmp
 import gc

@@ -5,8 +5,6 @@ own is gone. This module decides what happens to the clips it was processing: ou
 them, so the cluster has no state that matters.
 """
 
-from __future__ import annotations
-
 import logging
 import os
 import re
@@ -118,7 +116,7 @@ def _answers(address: str) -> bool:
         return True
     try:
         socket.create_connection((host.strip("[]"), int(port)), timeout=_CONNECT_SECONDS).close()
-    except (OSError, OverflowError):
+    except OSError, OverflowError:
         return False
     return True
 

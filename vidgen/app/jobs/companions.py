@@ -1,7 +1,5 @@
 """Further inputs for each of several clips, such as instance maps, found by the names of the clips."""
 
-from __future__ import annotations
-
 import glob
 import os
 from collections.abc import Sequence

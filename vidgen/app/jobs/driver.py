@@ -1,7 +1,5 @@
 """Runs any task: for a command, `jobs retry` and other programs."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Sequence
 from pathlib import Path

@@ -3,8 +3,6 @@
 Format 1, which has no number, holds all arguments by their earlier names. Format 2 leaves out the defaults of its time.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path

@@ -4,8 +4,6 @@ A task is given as `module:name`, and opened once in each worker with options th
 values, so that processes here and actors on other machines work in the same way.
 """
 
-from __future__ import annotations
-
 import importlib
 import json
 import logging

@@ -1,7 +1,5 @@
 """The files that a result is made from, and whether they are still the same."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

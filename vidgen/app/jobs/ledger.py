@@ -8,8 +8,6 @@ While a batch runs, a journal next to it lists the clips that were started: thei
 repeatedly killed the driver itself is not tried forever.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os
@@ -116,7 +114,7 @@ def _read_into(record: Record, file: Path) -> None:
                     if not isinstance(told, dict) or not isinstance(value["clips"], int):
                         raise ValueError
                     record.jobs.append(value)
-            except (ValueError, TypeError, KeyError, RecursionError):
+            except ValueError, TypeError, KeyError, RecursionError:
                 record.num_torn += 1
 
 
@@ -212,7 +210,7 @@ class Begun:
                         owner, key = read_json(line[1:])
                         if owner == job:
                             deaths[key] = deaths[key] + 1 if line[:1] == b"+" else 0
-                    except (ValueError, TypeError, RecursionError):
+                    except ValueError, TypeError, RecursionError:
                         continue
         except OSError:
             pass

@@ -1,7 +1,5 @@
 """The entries of a list of clips: JSON Lines, a JSON array, a table, or a path per line."""
 
-from __future__ import annotations
-
 import io
 import json
 import os
@@ -118,7 +116,7 @@ def _whole(file: Path) -> Any:
     """A single object over several lines; None for anything else."""
     try:
         return read_json(paths.read_names(file, _PEEKED).encode())
-    except (InputError, ValueError, RecursionError):
+    except InputError, ValueError, RecursionError:
         return None
 
 

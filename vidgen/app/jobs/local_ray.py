@@ -4,8 +4,6 @@ Ray has no public setting for this. So only a release whose start-up has been re
 in pyproject.toml, read `Node.start_head_processes`, and search `ray._private` and `ray._common` for HTTP requests.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager

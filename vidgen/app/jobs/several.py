@@ -1,7 +1,5 @@
 """A task for several clips as a batch: one task for each, passed to workers as JSON values."""
 
-from __future__ import annotations
-
 import functools
 import importlib
 import itertools

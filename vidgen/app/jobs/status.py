@@ -1,7 +1,5 @@
 """The state of a batch, from its ledger."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from pathlib import Path

@@ -3,8 +3,6 @@
 It ends when its input does, which also happens when the process that started it is killed.
 """
 
-from __future__ import annotations
-
 import json
 import logging
 import os

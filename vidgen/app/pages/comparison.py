@@ -1,7 +1,5 @@
 """Videos next to each other: a page with a synchronized player, or a video of labeled panels."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Curves for pages: scores by frame, losses by step."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass

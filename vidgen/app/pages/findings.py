@@ -1,7 +1,5 @@
 """Images of findings: a timeline, heat maps on the worst frames, strips of changes, the drift, and a slice through time."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 from fractions import Fraction

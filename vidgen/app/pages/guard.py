@@ -1,7 +1,5 @@
 """Access control for the server: only its own page on this machine, or clients with the token."""
 
-from __future__ import annotations
-
 import hmac
 import urllib.parse
 

@@ -1,7 +1,5 @@
 """The page of a live translation: a small server for a browser on this machine, and with a token for others."""
 
-from __future__ import annotations
-
 import secrets
 import threading
 import time

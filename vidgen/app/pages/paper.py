@@ -1,7 +1,5 @@
 """The comparison of models as a paper needs it: a table in CSV, Markdown and LaTeX, and a plot of the drift."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Videos embedded in a page: the same frames of several clips, at one size, within a size limit."""
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack

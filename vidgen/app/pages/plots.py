@@ -1,7 +1,5 @@
 """Plots of drift over time: that of one video for pages, and that of several models for a paper."""
 
-from __future__ import annotations
-
 import io
 import threading
 import warnings

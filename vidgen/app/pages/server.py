@@ -1,7 +1,5 @@
 """Uvicorn in a thread, on a port known before the page is opened."""
 
-from __future__ import annotations
-
 import socket
 import threading
 import time

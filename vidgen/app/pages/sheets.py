@@ -1,7 +1,5 @@
 """Contact sheets of results."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple

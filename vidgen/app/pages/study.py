@@ -4,8 +4,6 @@ The page is self-contained: one file without external references. The study and 
 questions. Participants download their answers as a file for `vidgen.evaluation.study`.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections.abc import Iterator, Mapping, Sequence

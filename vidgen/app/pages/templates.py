@@ -1,7 +1,5 @@
 """Self-contained pages: single files that need only a browser."""
 
-from __future__ import annotations
-
 import base64
 import functools
 import math

@@ -1,7 +1,5 @@
 """Routes that make a photo move: a small preview, and the loop of `vidgen animate` with the same steering."""
 
-from __future__ import annotations
-
 import functools
 import re
 import tempfile

@@ -1,7 +1,5 @@
 """The server of the studio."""
 
-from __future__ import annotations
-
 import mimetypes
 import secrets
 from collections.abc import AsyncIterator, Sequence

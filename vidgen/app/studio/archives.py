@@ -1,7 +1,5 @@
 """A project as one file, to open on another machine."""
 
-from __future__ import annotations
-
 import errno
 import io
 import lzma

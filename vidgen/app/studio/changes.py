@@ -1,7 +1,5 @@
 """A change to learn: a clip with its corrected version, or with a few corrected frames. It is examined as the commands do."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Routes that tell whether videos are steady, and fix their flicker: `vidgen evaluate` and `vidgen deflicker`."""
 
-from __future__ import annotations
-
 import tempfile
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Routes that loop a clip or make variations of it with `vidgen animate`, and save any video as a GIF or a WebP."""
 
-from __future__ import annotations
-
 import tempfile
 from pathlib import Path
 from typing import Any, Literal

@@ -1,7 +1,5 @@
 """The depth of a photo, as the user's brush corrects it."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -1,7 +1,5 @@
 """Videos that exist only in memory: the preview of a loop, and a street while it is made."""
 
-from __future__ import annotations
-
 import secrets
 import threading
 from collections import OrderedDict

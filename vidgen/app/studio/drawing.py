@@ -1,7 +1,5 @@
 """Renders maps while people draw: the latest map of each page, in turn."""
 
-from __future__ import annotations
-
 import asyncio
 import copy
 import threading

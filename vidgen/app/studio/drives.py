@@ -1,7 +1,5 @@
 """The route that makes a project of a procedural drive: `vidgen data drive`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The edits of a project as options of `vidgen edit`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from typing import get_args

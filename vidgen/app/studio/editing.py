@@ -1,7 +1,5 @@
 """Routes for edits: where the objects are, a preview of one frame, and the stored documents."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

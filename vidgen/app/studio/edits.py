@@ -1,7 +1,5 @@
 """The stored edits of a project, and the `Edit` that the renderer gets for them."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from functools import partial

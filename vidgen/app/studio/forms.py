@@ -1,7 +1,5 @@
 """Forms of commands: the options of a task, as its JSON schema describes them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass

@@ -1,7 +1,5 @@
 """Routes for commands that work on single images; their forms come from the tasks."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from pathlib import Path

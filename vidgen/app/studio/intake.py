@@ -1,7 +1,5 @@
 """Routes that turn what is dropped on the page, or an included example, into a project."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from collections.abc import Iterator, Sequence

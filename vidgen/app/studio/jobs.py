@@ -1,7 +1,5 @@
 """Long-running jobs: functions in threads and vidgen commands in processes, one at a time per project."""
 
-from __future__ import annotations
-
 import json
 import logging
 import os

@@ -1,7 +1,5 @@
 """Whether a video of a project holds pictures, label maps, depth or a matte, and what it is measured against."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Mapping
 from dataclasses import dataclass

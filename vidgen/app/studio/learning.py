@@ -1,7 +1,5 @@
 """Routes that learn a change and apply it: `vidgen train --target` or `vidgen keyframes`, and then `vidgen translate`."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The loop of a photo as a GIF: the sizes that are offered, and about what each will weigh."""
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Iterable, Sequence
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """The stored settings of a photo's loop."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 from pydantic import Field

@@ -1,7 +1,5 @@
 """Errors in the words of the page, which has fields and buttons instead of parameters and flags."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Routes for the frames of a clip, the maps painted on them, and the outlines of clicked objects."""
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import threading

@@ -1,7 +1,5 @@
 """Routes for long-running work, and for its results: label maps, a model and videos."""
 
-from __future__ import annotations
-
 from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path

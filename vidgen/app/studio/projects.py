@@ -1,7 +1,5 @@
 """Projects of the studio: folders that other commands can read too. docs/recipes/studio.md lists their files."""
 
-from __future__ import annotations
-
 import hashlib
 import itertools
 import os

@@ -1,7 +1,5 @@
 """Things in a photo's preview that the user pulls aside. The page swings them by playing frames that are drawn here."""
 
-from __future__ import annotations
-
 import threading
 from typing import Any
 

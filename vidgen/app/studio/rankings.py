@@ -1,7 +1,5 @@
 """The stored scores of a project's videos, in the order that `vidgen evaluate` gives them."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from contextlib import suppress

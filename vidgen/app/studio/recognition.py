@@ -1,7 +1,5 @@
 """What a dropped file shows: footage or label maps, and whether footage is a drive."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Literal, NamedTuple
 

@@ -4,8 +4,6 @@ So it can show what browsers cannot decode, such as label maps and ProRes, and b
 A reel is named `clip`, `video-1` for the first of several videos, `file-1` for a further clip, or like its result: `001`.
 """
 
-from __future__ import annotations
-
 import functools
 from contextlib import suppress
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Routes for images while people draw."""
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import itertools
@@ -135,7 +133,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         except VidgenError as error:
             await socket.send_json({"error": describe_failure(error)})
             await socket.close(1000)
-        except (ValidationError, KeyError):  # the latter for bytes in place of text, and the reverse
+        except ValidationError, KeyError:  # the latter for bytes in place of text, and the reverse
             await socket.close(1008, "the message is not valid")
         except WebSocketDisconnect:
             return
@@ -168,7 +166,7 @@ async def _converse(socket: WebSocket, renderer: Renderer, page: str, ids: np.nd
                 await socket.send_bytes(struct.pack("<I", number) + content)
         except VidgenError as error:
             await socket.send_json({"error": describe_failure(error)})
-        except (RuntimeError, WebSocketDisconnect):
+        except RuntimeError, WebSocketDisconnect:
             return  # the page has disconnected
 
     while True:

@@ -1,7 +1,5 @@
 """The saved videos of a project, each with the command that makes it."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -80,7 +78,7 @@ class SavedResult:
         """Videos of earlier versions have none, and get the defaults."""
         try:
             return ResultRecord.model_validate_json(self.path.with_suffix(_RECORD_SUFFIX).read_bytes())
-        except (OSError, ValidationError):
+        except OSError, ValidationError:
             return ResultRecord()
 
     @property

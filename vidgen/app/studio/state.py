@@ -1,7 +1,5 @@
 """State shared by the routes: projects, jobs, and recently used clips and models."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Routes that make a street of label maps or of a drive: `vidgen translate`, after `vidgen label --street` for a drive."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any, Literal, Self
 

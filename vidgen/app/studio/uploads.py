@@ -1,7 +1,5 @@
 """Temporary files for what a page uploads."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Sequence
 from contextlib import AbstractContextManager, asynccontextmanager
 from pathlib import Path, PurePosixPath

@@ -1,7 +1,5 @@
 """From a click on a vehicle to the values of `--paint`."""
 
-from __future__ import annotations
-
 from pydantic import Field, NonNegativeInt
 
 from vidgen.app.studio.edits import Document

@@ -1,7 +1,5 @@
 """Training clips of true canvases, with the footage of the same label maps as their target."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import numpy as np

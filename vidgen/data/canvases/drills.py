@@ -5,8 +5,6 @@ second, so the past should hide the trembling, and be dropped where the canvas i
 whose shadows and reflections do not follow the flow that comes with the canvas.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -1,9 +1,6 @@
 """The library of a street model that is made of its training data."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence as Listed
-from typing import TypeVar
 
 import numpy as np
 
@@ -19,7 +16,6 @@ from vidgen.system import progress
 from vidgen.training.data.sequences import Sequence
 from vidgen.types import Size
 
-T = TypeVar("T")
 Still = tuple[Sequence, int]
 _MAX_DETAIL = 1.5
 """Photos are kept up to this much larger than frames, since near cars and facades are enlarged."""
@@ -62,6 +58,6 @@ def stills_of(sequences: Listed[Sequence]) -> list[Still]:
     return [(sequence, index) for sequence in sequences for index in range(sequence.num_frames)]
 
 
-def evenly(items: list[T], count: int) -> list[T]:
+def evenly[T](items: list[T], count: int) -> list[T]:
     """Unlike `spread_over`, it begins with the first item. A stored run must get the same stills again when it resumes."""
     return items if len(items) <= count else [items[number * len(items) // count] for number in range(count)]

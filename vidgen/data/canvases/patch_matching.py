@@ -6,8 +6,6 @@ apart by those, and have the generator wipe out a line or add a stain.
 Source: Richter et al., "Enhancing Photorealism Enhancement", TPAMI 2022, section 4.2.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

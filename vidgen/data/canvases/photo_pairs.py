@@ -1,7 +1,5 @@
 """Training pairs whose canvases are made from the other photos of a library."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence as Listed
 from dataclasses import replace
 

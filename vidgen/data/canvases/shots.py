@@ -1,7 +1,5 @@
 """Short shots of labeled footage, each beside the canvases that a street model paints for its label maps."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator
 from collections.abc import Sequence as Listed

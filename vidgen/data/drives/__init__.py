@@ -6,8 +6,6 @@ Example:
     'road'
 """
 
-from __future__ import annotations
-
 import functools
 import math
 from collections.abc import Iterator

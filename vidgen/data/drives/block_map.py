@@ -1,7 +1,5 @@
 """Describes a block of a generated drive in the terms of a street's map: walls, posts, curbs and stretches of paving."""
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The separate things that scenery consists of: models that stand at one place, and strips that follow the road."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

@@ -3,8 +3,6 @@
 The vehicles are none of the meshes that planning fits, so that they can measure it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

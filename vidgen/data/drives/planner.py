@@ -6,8 +6,6 @@ Example:
     0.7
 """
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -7,8 +7,6 @@ Source: Newell, "A Simplified Car-Following Theory: A Lower Order Model", 2002.
 On roads without platoons, such as those with several lanes or with turning traffic, vehicles follow a `Timetable` instead.
 """
 
-from __future__ import annotations
-
 import functools
 import math
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 A place is given in meters along the road, and aside from its center line toward the side on which traffic drives.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from dataclasses import dataclass

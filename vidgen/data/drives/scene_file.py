@@ -3,8 +3,6 @@
 It holds the parameters of the drive, which determine all of it, and hashes that tie it to its maps.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import logging
@@ -142,6 +140,6 @@ def _shows(labels: FrameSource, drive: Drive, start: int) -> bool:
     try:
         with np.errstate(all="ignore"):
             expected = TABLE.colorize(next(drive.frames(1, start + last)).labels)
-    except (ArithmeticError, ValueError):  # its numbers are absurd
+    except ArithmeticError, ValueError:  # its numbers are absurd
         return False
     return given.pixels.shape == expected.shape and bool((given.pixels == expected).all(axis=-1).mean() >= _MIN_AGREEMENT)

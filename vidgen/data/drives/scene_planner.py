@@ -1,7 +1,5 @@
 """Takes the place of the planner when a scene file tells the truth about the label maps."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Labeled triangles, and the maps that a camera sees of them. Points are meters: x points right, y down, and z ahead."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Iterable
 from typing import NamedTuple

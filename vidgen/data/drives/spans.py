@@ -5,8 +5,6 @@ compared once for a run instead of once for a pixel.
 Source: Watkins, "A Real Time Visible Surface Algorithm", 1970.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

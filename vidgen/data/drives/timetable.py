@@ -5,8 +5,6 @@ it needs is still free at all times. The timetable repeats in time and along the
 endless drive.
 """
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections.abc import Iterator

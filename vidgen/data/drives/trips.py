@@ -1,7 +1,5 @@
 """The motion of one vehicle as a function of time: it keeps its lane, overtakes, or turns into the road and off it again."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """A narrow set of facades. Labels do not tell which one a house has, so a small network learns windows sooner if all are alike."""
 
-from __future__ import annotations
-
 import copy
 
 from vidgen.streets.library import Library

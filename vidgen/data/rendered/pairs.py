@@ -1,7 +1,5 @@
 """A rendered frame with its ground truth."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 

@@ -1,11 +1,9 @@
 """Chooses the drives of a rendered data set, and renders them. Each depends only on the seed and on its own number."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 
@@ -18,8 +16,6 @@ from vidgen.media.imaging.conditions import middle_of_aspect, resize_labels
 from vidgen.media.label_recognition import LabelReader
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.library import Library
-
-Choice = TypeVar("Choice")
 
 NUM_FRAMES = 33
 """The default length of a drive. Many short drives teach more than a few long ones."""
@@ -110,6 +106,6 @@ class LabeledShot:
         return pairs_of(canvas.stream((resize_labels(labels, self.size),) for labels in classes))
 
 
-def _draw(odds: Mapping[Choice, float], random: np.random.Generator) -> Choice:
+def _draw[Choice](odds: Mapping[Choice, float], random: np.random.Generator) -> Choice:
     weights = np.array(list(odds.values()), float)
     return list(odds)[random.choice(len(odds), p=weights / weights.sum())]

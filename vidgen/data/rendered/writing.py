@@ -1,7 +1,5 @@
 """Renders the drives that a data set still lacks."""
 
-from __future__ import annotations
-
 import itertools
 import logging
 from collections.abc import Iterable, Iterator, Mapping, Sequence

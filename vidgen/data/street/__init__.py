@@ -4,8 +4,6 @@ Everything is a flat textured polygon, so depth and motion of every pixel are kn
 frame at any size.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path

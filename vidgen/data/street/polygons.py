@@ -3,8 +3,6 @@
 Lengths are meters; x points right, y up, z along the street.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import Any, NamedTuple

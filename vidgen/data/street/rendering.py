@@ -5,8 +5,6 @@ place one frame earlier, the flow of each pixel. Polygons are filled into a buff
 size of the image; then every sample is colored from textures that are anchored to the surfaces, and the image is halved.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Textures of the street: each baked once from fixed noise, all in one image at many sizes."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import Any, NamedTuple
 

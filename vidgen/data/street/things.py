@@ -1,7 +1,5 @@
 """Static and moving objects of a street, each with its origin on the ground."""
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 import numpy as np

@@ -1,7 +1,5 @@
 """A street generated from a seed: the positions of all objects over time, and the moving camera."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence
 from functools import lru_cache

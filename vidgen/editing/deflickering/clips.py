@@ -1,7 +1,5 @@
 """Deflickers a clip in its own color and bit depth."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path

@@ -7,8 +7,6 @@ gives the points their colors back, above all the old ones. It also corrects wha
 Source: He and Sun, "Fast Guided Filter", 2015, for the local maps; here they are fitted to scattered points.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace

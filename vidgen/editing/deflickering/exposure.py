@@ -1,7 +1,5 @@
 """Measures how brightness and color pump in a clip, and corrects them by a gain and an offset for each frame and channel."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

@@ -8,8 +8,6 @@ Where only a part of a frame boils, that part is found by its neighbors in time:
 comes into view, or is covered, differs from one of them only, and so leaves no ghost.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """The flow between the consecutive frames of a clip. It is estimated once, and serves every later pass."""
 
-from __future__ import annotations
-
 import tempfile
 import weakref
 import zlib

@@ -1,7 +1,5 @@
 """Takes a correction back where it makes pixels less steady: black bars, captions and logos do not flicker with the image."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Steadies the maps of a clip, frame by frame, with only a window of frames in memory."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

@@ -5,8 +5,6 @@ nearer keep doing so, even at the ends of a shot. The result is the map plus a s
 they were. Pixels without depth stay as they are and count nowhere: those that are 0 or not finite, and a sky at the highest number.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace

@@ -5,8 +5,6 @@ one before would undo that, but also all forward motion. The footage tells the t
 a step from one map to the next is real as far as it is slow and the picture grows or shrinks with it. The rest is removed.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple

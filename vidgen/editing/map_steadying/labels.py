@@ -11,8 +11,6 @@ removed gives no support to the next speck of its class.
 5. A region that is outvoted is removed as a whole. Where no class wins, its surroundings close over it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 import cv2

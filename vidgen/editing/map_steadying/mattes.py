@@ -1,7 +1,5 @@
 """Steadies mattes by a weighted median along the flow. A median invents no level, so hard edges stay hard and soft ones soft."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 import cv2

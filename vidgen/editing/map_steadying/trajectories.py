@@ -4,21 +4,17 @@ Source: Sundaram, Brox, Keutzer, "Dense Point Trajectories by GPU-accelerated La
 chained, and a trajectory ends where forward and backward flow disagree.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import accumulate, pairwise, takewhile
-from typing import Any, TypeVar
+from typing import Any
 
 import cv2
 import numpy as np
 
 from vidgen.media.imaging.cuts import are_unrelated
 from vidgen.media.imaging.motion import FlowField, confidence, fine_flow, reduced, resized_flow
-
-Item = TypeVar("Item")
 
 FLOW_HEIGHT = 540
 """Larger footage is reduced to this height for its flow."""
@@ -115,7 +111,7 @@ def linked(
         yield last[0]
 
 
-def windows(items: Iterable[Item], radius: int) -> Iterator[tuple[list[Item], Item, list[Item]]]:
+def windows[Item](items: Iterable[Item], radius: int) -> Iterator[tuple[list[Item], Item, list[Item]]]:
     """Yield each item between those before and after it, both with the nearest first."""
     past: deque[Item] = deque(maxlen=radius)
     waiting: deque[Item] = deque()

@@ -1,7 +1,5 @@
 """Relates the fine detail of a clip to that of its key frames. A correction of color or light only scales and tints it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Frames of a clip that were painted over, or restyled by another program: which frame each one shows."""
 
-from __future__ import annotations
-
 import itertools
 import logging
 import math

@@ -9,8 +9,6 @@ Source: the network: Texler et al., "Interactive Video Stylization Using Few-Sho
 two keys by their error: Jamriška et al., "Stylizing Video by Example", SIGGRAPH 2019.
 """
 
-from __future__ import annotations
-
 import bisect
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace

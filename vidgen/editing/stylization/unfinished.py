@@ -1,7 +1,5 @@
 """The folder in which a look is learned. It outlasts an interruption and a full disk, so that the same command continues."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """The maps of a clip beside their footage, truth and flow, read in one pass."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ Sources: Khan et al., "Temporally Consistent Online Depth Estimation Using Point
 al., "Neural Video Depth Stabilizer", ICCV 2023 (their OPW); Chen et al., "Video Depth Anything", CVPR 2025 (alignment, TAE).
 """
 
-from __future__ import annotations
-
 import math
 import zipfile
 from collections.abc import Iterable, Sequence

@@ -1,7 +1,5 @@
 """Finds which class or place of some maps flickers and when, and maps that stand still while the scene moves."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from dataclasses import dataclass, field

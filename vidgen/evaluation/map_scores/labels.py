@@ -3,8 +3,6 @@
 Source: Miao et al., "VSPW: A Large-scale Dataset for Video Scene Parsing in the Wild", CVPR 2021.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

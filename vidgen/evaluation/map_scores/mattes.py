@@ -4,8 +4,6 @@ Source: Erofeev et al., "Perceptually Motivated Benchmark for Video Matting", BM
 High-Resolution Video Matting with Temporal Guidance", WACV 2022.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

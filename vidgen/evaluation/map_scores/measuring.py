@@ -1,7 +1,5 @@
 """Measures label maps, depth or mattes: one clip, or a data set whose clips are pooled as the authors of each score do."""
 
-from __future__ import annotations
-
 import math
 import os
 from collections.abc import Mapping, Sequence

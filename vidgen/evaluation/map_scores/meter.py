@@ -1,7 +1,5 @@
 """What the meters of the three kinds of maps share."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from vidgen.evaluation.map_scores.clips import MapClip, Moment, Pair

@@ -1,7 +1,5 @@
 """The scores of maps as text: side by side, by class, and by clip."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from vidgen.errors import printable

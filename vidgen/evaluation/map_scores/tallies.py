@@ -1,7 +1,5 @@
 """What the scores are computed from. The tallies of several clips add up as the authors pool a data set."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from dataclasses import dataclass, field

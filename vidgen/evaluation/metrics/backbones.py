@@ -4,8 +4,6 @@ They are built here rather than taken from an optional package, so that a score 
 Widths and depths follow from the tensors where the layout allows it. Nothing here opens a file.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from functools import partial

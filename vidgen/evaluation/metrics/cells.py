@@ -1,7 +1,5 @@
 """Operations on series of cells, arrays [T,h,w,...] such as the stacked `Changes` of a shot."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view

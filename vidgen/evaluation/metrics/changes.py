@@ -4,8 +4,6 @@ A flow estimator minimizes the very error that is measured, and so flatters the 
 cannot follow texture that boils; and repeated frames and sticking texture, which it follows perfectly, are measured without it.
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Sequence

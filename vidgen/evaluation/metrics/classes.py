@@ -1,7 +1,5 @@
 """How many generated images a classifier of real ones assigns to their own class, and how varied they are."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -11,8 +11,6 @@ version 2 of the formula, the distance is discounted where motion explains every
 or they move too fast for that. What stays in its place and still cannot be followed was drawn anew, and counts in full.
 """
 
-from __future__ import annotations
-
 import bisect
 from collections import deque
 from collections.abc import Callable, Sequence

@@ -4,8 +4,6 @@ Samplers take one frame at a time and keep a bounded sample, chosen by the conte
 nor the machine changes it.
 """
 
-from __future__ import annotations
-
 import math
 import zlib
 from collections import deque

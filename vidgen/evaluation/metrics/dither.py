@@ -1,7 +1,5 @@
 """Removes the ordered dither of a GIF, which is fixed to the screen and would pass for sticking texture."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -12,8 +12,6 @@ scenery point anywhere, and mostly cancel. A thing that leaves shows only in one
 Decay changes the texture of everything in the same way, so both agree. tools/benchmarks/bench_drift.py measures the score.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Sequence
 from typing import NamedTuple

@@ -5,8 +5,6 @@ of a pan at any distance, and a second search starts from there. It runs only if
 better than the first flow does, so slow video costs no more than one search.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

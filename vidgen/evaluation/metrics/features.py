@@ -4,8 +4,6 @@ Features are unit vectors at every position, so that neither contrast nor the sc
 human judgments: these numbers order results of one domain, and are not comparable with LPIPS, FID or tLP.
 """
 
-from __future__ import annotations
-
 import math
 import zlib
 from collections.abc import Callable, Sequence, Set

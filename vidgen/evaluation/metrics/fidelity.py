@@ -1,7 +1,5 @@
 """How close a video is to paired real frames, pixel by pixel, and conditions that distort this comparison."""
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Set

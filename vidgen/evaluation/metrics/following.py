@@ -1,7 +1,5 @@
 """How far the optical flow of a cell can be trusted, and how much change its motion excuses."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from vidgen.evaluation.metrics.cells import dot

@@ -4,8 +4,6 @@ VBench's subject consistency (Huang et al., CVPR 2024) compares whole frames, wh
 subject has changed where something is gone from the whole frame, and something new to the whole frame is in its place.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Sequence
 from typing import NamedTuple

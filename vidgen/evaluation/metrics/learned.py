@@ -1,7 +1,5 @@
 """Scores by pretrained networks, computed frame by frame like the others; the networks come from files that the user has."""
 
-from __future__ import annotations
-
 import math
 import zlib
 from collections import deque

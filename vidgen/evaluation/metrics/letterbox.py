@@ -7,8 +7,6 @@ All of them stand still from the first frame to the last. So does the scenery be
 - An overlay has sharp edges, and changes far less than most of the picture.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 

@@ -13,8 +13,6 @@ there are three stages:
 Pixels and levels are those of `vidgen.evaluation.metrics.changes`. tools/benchmarks/marked_faults.py measures the settings.
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Iterator, Sequence

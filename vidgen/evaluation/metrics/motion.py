@@ -1,7 +1,5 @@
 """Motion of the reference, and files that keep it so that it is estimated once."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import logging

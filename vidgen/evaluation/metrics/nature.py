@@ -7,8 +7,6 @@ A fault of processing knows nothing about the scene. Nature obeys it, in three w
 - Snow, rain and spray only add light, while texture that is drawn anew is as often darker as it is brighter.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -9,8 +9,6 @@ moves along n, and v the flow on the side that agrees better,
 Both are averaged over some frames in each cell first, so that most of the jitter of label maps cancels.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import cv2

@@ -1,7 +1,5 @@
 """Statistics of people's answers: rates with intervals, preferences, agreement between people, correlation with metrics."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Loading one runs code that somebody else wrote. That happens only for a file or a name that the user chose for this purpose.
 """
 
-from __future__ import annotations
-
 import importlib
 import os
 import sys

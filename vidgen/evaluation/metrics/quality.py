@@ -3,8 +3,6 @@
 Frames are float [N,3,H,W] in 0..1 (RGB); every function gives one float64 value per frame, [N], whatever the batch.
 """
 
-from __future__ import annotations
-
 from typing import Literal
 
 import cv2

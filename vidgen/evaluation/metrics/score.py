@@ -1,7 +1,5 @@
 """A measured value, or the reason why there is none; and the catalog of all metrics."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, replace
 from typing import Literal

@@ -1,7 +1,5 @@
 """Whether an image shows what its label map says, according to a segmentation network that the user provides."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence, Set
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ animations of one.
 No single number says it: a copy of the image has a distance of 0, and noise has the greatest diversity. Read them together.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 

@@ -12,8 +12,6 @@ frame, cells count by how well they are followed; a frame that is redrawn everyw
 And fast motion excuses some change, because it blurs and because the flow misplaces it.
 """
 
-from __future__ import annotations
-
 from array import array
 from collections import deque
 from functools import partial

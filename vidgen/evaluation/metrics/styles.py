@@ -1,7 +1,5 @@
 """Whether images painted in given styles have the colors of these styles."""
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 from torch.nn import functional as F

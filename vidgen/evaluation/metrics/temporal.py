@@ -5,8 +5,6 @@ very error that is measured. Frames are float [1,3,H,W] in 0..1, RGB; flow is [1
 frame into the later one.
 """
 
-from __future__ import annotations
-
 import math
 import zlib
 from array import array

@@ -4,8 +4,6 @@ A thing that comes into view is still there later, and a thing that leaves was t
 on its way into something else matches neither. Patches are compared by DINOv2's last features, which hardly change with pose.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

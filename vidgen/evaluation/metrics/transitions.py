@@ -5,11 +5,9 @@ In a fade, the distance of the frames from black or white falls evenly to nothin
 variance (1 - a)^2 var(A) + a^2 var(B), which dips to a half. Both are only known at their end, so frames are delayed.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -20,8 +18,6 @@ from vidgen.evaluation.metrics.far_flow import far_flow
 from vidgen.evaluation.metrics.letterbox import Letterbox
 from vidgen.media.imaging.masks import blurred
 from vidgen.media.imaging.motion import warp
-
-T = TypeVar("T")
 
 MAX_SECONDS = 2.1
 """Of a dissolve, and of each part of a fade: out, blank and in."""
@@ -53,7 +49,7 @@ _SEARCH = DisSearch(cv2.DISOPTICAL_FLOW_PRESET_FAST, finest_scale=1)
 _BLANK_COLORS = (0.0, 255.0)
 
 
-class _Delayed(NamedTuple, Generic[T]):
+class _Delayed[T](NamedTuple):
     """A frame, with the mean colors of its `_LAYOUT_SIZE` parts, flattened, and the variance of its structure."""
 
     item: T
@@ -70,7 +66,7 @@ class _Fade(NamedTuple):
     levels: float
 
 
-class TransitionFinder(Generic[T]):
+class TransitionFinder[T]:
     """Takes the frames of a video, and gives them back up to `MAX_SECONDS` later, with whether each is part of a transition.
 
     Args:
@@ -146,7 +142,7 @@ class TransitionFinder(Generic[T]):
         return 0
 
 
-def with_transitions(
+def with_transitions[T](
     items: Iterable[T], frame_of: Callable[[T], tuple[np.ndarray, float]], letterbox: Letterbox | None = None
 ) -> Iterator[tuple[T, bool]]:
     """Yield each item with whether it is part of a transition; `frame_of` gives its pixels and its seconds."""
@@ -156,7 +152,7 @@ def with_transitions(
     yield from finder.finish()
 
 
-def _distances(frames: Sequence[_Delayed[T]], color: float) -> np.ndarray:
+def _distances[T](frames: Sequence[_Delayed[T]], color: float) -> np.ndarray:
     return np.abs(np.mean([frame.layout for frame in frames], axis=1) - color)
 
 
@@ -168,7 +164,7 @@ def _is_ramp(levels: np.ndarray) -> bool:
     return bool(np.abs(levels - np.linspace(levels[0], levels[-1], len(levels))).max() < RAMP_TOLERANCE * height)
 
 
-def _dissolving(frames: Sequence[_Delayed[T]]) -> int:
+def _dissolving[T](frames: Sequence[_Delayed[T]]) -> int:
     """Count the frames after the first one that mix it with another shot."""
     variances = np.array([frame.variance for frame in frames])
     layouts = np.array([frame.layout for frame in frames])

@@ -6,8 +6,6 @@
   This finds slow changes, and those that happen while it is hidden.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import pairwise
 from typing import NamedTuple

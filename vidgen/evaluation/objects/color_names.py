@@ -1,7 +1,5 @@
 """Everyday words for colors."""
 
-from __future__ import annotations
-
 import math
 
 import numpy as np

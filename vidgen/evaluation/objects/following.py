@@ -3,8 +3,6 @@
 Ids of an instance map count once they have proved to last: a segmenter gives new ones in each frame.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections import deque
 from collections.abc import Sequence

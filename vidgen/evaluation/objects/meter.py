@@ -1,7 +1,5 @@
 """Takes the frames of a video with their maps, and gives a row for each object and a finding for each of its changes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple

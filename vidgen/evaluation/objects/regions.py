@@ -1,7 +1,5 @@
 """Finds the objects of one frame in its instance map, its label map, or both."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

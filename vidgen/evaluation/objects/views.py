@@ -1,7 +1,5 @@
 """Describes an object in one frame by a few numbers. Colors are CIELAB, in which 2 is about the least difference that shows."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import cv2

@@ -3,8 +3,6 @@
 The comparison takes two frames and is remembered by graph, CPU and versions. Messages say which backend is not used, and why.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import logging
@@ -175,7 +173,7 @@ def remembered() -> dict[str, Any]:
     """All remembered comparisons; none if the file cannot be read."""
     try:
         values = json.loads(memory_place().read_text())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return {}
     return values if isinstance(values, dict) else {}
 

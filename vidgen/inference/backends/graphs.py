@@ -1,7 +1,5 @@
 """OpenVINO and ONNX Runtime: they run exported graphs without torch."""
 
-from __future__ import annotations
-
 import importlib.util
 import time
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """PyTorch: runs the translator itself, and is always available."""
 
-from __future__ import annotations
-
 import logging
 import threading
 from collections.abc import Callable, Mapping

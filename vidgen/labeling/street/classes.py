@@ -1,7 +1,5 @@
 """The classes of a street: those of Cityscapes, and lane markings."""
 
-from __future__ import annotations
-
 from vidgen.media import labels
 
 TABLE = labels.named("cityscapes_lanes")

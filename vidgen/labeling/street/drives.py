@@ -1,7 +1,5 @@
 """A whole drive, from its frames to the files of `vidgen label --street`."""
 
-from __future__ import annotations
-
 import functools
 import logging
 import time

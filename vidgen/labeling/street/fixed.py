@@ -5,8 +5,6 @@ the car ahead. So standing still counts only for corners near the frame's edge, 
 the frame's edge and whose outline stays.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import cv2

@@ -5,8 +5,6 @@ the flow, and continues its objects. A frame in between mixes the two key frames
 well the flow explains the colors. All of this happens on cells of 4 pixels; then each frame draws its own outlines.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """The labels of one image of a street."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

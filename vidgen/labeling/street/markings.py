@@ -1,7 +1,5 @@
 """Paint on the road is brighter than the asphalt on both sides of it."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -1,7 +1,5 @@
 """The motion of cells between frames, along which labels travel from one key frame to the frames around it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

@@ -6,8 +6,6 @@ DINOv2 says what each patch of 16 pixels is, and the first layers of ResNet-18 s
 Source: boxes as distances to four sides are those of Tian et al., "FCOS", ICCV 2019. `head.md` describes the training.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Separate objects from the boxes that their cells vote for, and numbers that stay with them. Lengths are in cells."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

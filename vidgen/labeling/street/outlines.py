@@ -3,8 +3,6 @@
 Source: Kopf et al., "Joint Bilateral Upsampling", SIGGRAPH 2007.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 import torch

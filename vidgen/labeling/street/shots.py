@@ -1,7 +1,5 @@
 """Short labeled shots from all over a drive, as a data set for the street's generator."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator, Sequence
 from pathlib import Path

@@ -7,8 +7,6 @@ vanishing point v, and a rotation R then turns the whole picture:
     p_previous = K R K^-1 (v + (p - v) / (1 + speed * d)),    speed = dZ / (f h)
 """
 
-from __future__ import annotations
-
 import functools
 from dataclasses import dataclass
 from typing import NamedTuple

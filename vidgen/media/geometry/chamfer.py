@@ -8,8 +8,6 @@ Depth from a foot is rough, so the static classes are divided into *cells*, one 
 Each cell has its own apparent speed. The unknowns are these speeds, followed by yaw, pitch and roll.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import cv2

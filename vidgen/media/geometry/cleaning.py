@@ -1,7 +1,5 @@
 """Makes a predicted or carelessly drawn label map fit to draw from."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

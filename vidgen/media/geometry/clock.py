@@ -1,7 +1,5 @@
 """Planning counts in seconds, so that a drive is the same street at any frame rate."""
 
-from __future__ import annotations
-
 import math
 
 DEFAULT_FPS = 15.0

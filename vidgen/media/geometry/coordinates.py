@@ -4,8 +4,6 @@ A *position* is (x, y) in frame widths from the top left corner, so that it mean
 say so by ending in `_px`. Both count from corners: the middle of the first pixel is at 0.5 px.
 """
 
-from __future__ import annotations
-
 import functools
 
 import cv2

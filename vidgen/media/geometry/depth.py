@@ -4,8 +4,6 @@ The ground is a plane, and upright things stand on it: each column of a class ha
 Source: Badino et al., "The Stixel World", DAGM 2009.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

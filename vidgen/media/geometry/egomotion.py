@@ -4,8 +4,6 @@ For each map, `depth` finds the horizon and the feet of upright things, `odometr
 moved faster or slower than expected corrects the depth. A step that explains too little is a cut.
 """
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Whether the ids of an instance map say anything about which object is which."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

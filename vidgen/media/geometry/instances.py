@@ -1,7 +1,5 @@
 """Divides the pixels of a class by an instance map, which may be predicted and need not match the labels."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

@@ -4,8 +4,6 @@ A `Belief` about unknowns x is the cost x^T A x / 2 - b^T x. Its minimum is at A
 Source: Thrun, Burgard and Fox, "Probabilistic Robotics", section 3.5.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -4,8 +4,6 @@ On flat ground, inverse depth is linear in the row: 1 / Z = (y - horizon) / scal
 Source: Labayrade et al., "Real Time Obstacle Detection in Stereovision on Non Flat Road Geometry Through V-disparity", IV 2002.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import NamedTuple
 

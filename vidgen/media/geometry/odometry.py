@@ -4,8 +4,6 @@ Four sources of knowledge add up: the outlines of this frame, the speeds of earl
 cells move at one speed but for errors of their depth. `vidgen.media.geometry.chamfer` explains cells and unknowns.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import NamedTuple
 

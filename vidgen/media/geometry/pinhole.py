@@ -4,8 +4,6 @@
 y = `height_m`. A *heading* is an angle in radians around the vertical: at 0 a vehicle points along z, and at pi / 2 to the right.
 """
 
-from __future__ import annotations
-
 import functools
 import math
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The connected areas of a label map, which stand in for its objects if there is no instance map."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 import cv2

@@ -5,8 +5,6 @@ A tracker predicts where its objects are now, measures how much each overlaps ea
 tables [N,M], rows are the previous objects and columns the current ones.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

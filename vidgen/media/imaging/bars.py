@@ -1,7 +1,5 @@
 """Finds the black bars around a picture."""
 
-from __future__ import annotations
-
 import numpy as np
 
 _BLACK_LEVELS = 20

@@ -1,7 +1,5 @@
 """Input maps made from images, and changes of size that keep images smooth and labels exact."""
 
-from __future__ import annotations
-
 import functools
 
 import cv2

@@ -1,7 +1,5 @@
 """Scene cuts: changes from one frame to the next that are large, sudden, and not explained by motion."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ Oddities are deliberate: models have learned these exact pixels. Source: Wang et
 with the behavior of its published data preparation: the points joined, the colors, and how strokes overlap.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Describes a picture by the directions of its edges, which survive any change of its colors."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

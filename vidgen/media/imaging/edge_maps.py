@@ -4,8 +4,6 @@ Source: Chen and Hays, "SketchyGAN", CVPR 2018, section 3, and the authors' rele
 of isolated pixels, of small components and of spurs. Drawings are dark on light, uint8.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Literal

@@ -4,8 +4,6 @@ Source: He, Sun and Tang, "Guided Image Filtering", 2013; the coefficients are c
 He and Sun, "Fast Guided Filter", 2015.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

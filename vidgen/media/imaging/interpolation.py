@@ -1,7 +1,5 @@
 """Fills the unknown pixels of an image from the known ones."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -1,7 +1,5 @@
 """Tells from its pixels alone whether a picture is a label map."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -1,7 +1,5 @@
 """Straight edges in an image."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

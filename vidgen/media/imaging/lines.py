@@ -3,8 +3,6 @@
 A drawing is dark on white here: uint8, 0 for ink and 255 for paper.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Literal

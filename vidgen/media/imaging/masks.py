@@ -1,7 +1,5 @@
 """Operations on masks, which are bool [H,W]. Lengths are in pixels of the array that is given."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 

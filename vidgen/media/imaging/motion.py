@@ -4,8 +4,6 @@ Flow is float32 [H,W,2], (dx, dy) in pixels, from the grid of one image into ano
 are those of the package `flow`, whose engines serve tensors.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

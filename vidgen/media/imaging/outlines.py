@@ -3,8 +3,6 @@
 Edge maps have far more lines than sketches, and a model that learned from them draws nothing where a sketch is empty.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

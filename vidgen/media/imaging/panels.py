@@ -1,7 +1,5 @@
 """Images side by side, each under a caption. Images are uint8 [H,W,3]."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 

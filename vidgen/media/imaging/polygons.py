@@ -1,7 +1,5 @@
 """The outlines of masks as polygons, int [N,2] of (x, y). Holes are left out."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import cv2

@@ -6,8 +6,6 @@ out once in a period, at a time of its own. The picture therefore loops with tha
 Source: Garg and Nayar, "Vision and Rain", IJCV 2007.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 import cv2

@@ -1,7 +1,5 @@
 """Finds the shift, zoom and rotation between two pictures of one scene whose colors may differ in any way."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Label maps by their runs of equal pixels, which take a small part of their memory."""
 
-from __future__ import annotations
-
 import numpy as np
 
 

@@ -1,7 +1,5 @@
 """How much fine detail a part of an image has. Images are uint8 [H,W,3], and masks bool [H,W]."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

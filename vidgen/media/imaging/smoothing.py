@@ -1,7 +1,5 @@
 """Temporal smoothing for models that generate every frame independently: each frame is blended with the warped previous one."""
 
-from __future__ import annotations
-
 import numpy as np
 import torch
 from torch import Tensor

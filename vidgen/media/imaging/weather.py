@@ -1,7 +1,5 @@
 """The kinds of weather, as users spell them."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Finds what a moving camera writes into its frames, such as a time stamp. Sizes in pixels suit frames of about 768x432."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -1,7 +1,5 @@
 """Completes the copy of a data set with its annotation files, and checks that their paths lead into the copy."""
 
-from __future__ import annotations
-
 import logging
 import os
 from collections import defaultdict

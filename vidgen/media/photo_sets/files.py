@@ -1,7 +1,5 @@
 """The files of a data set, and which of them a path in an annotation file means."""
 
-from __future__ import annotations
-
 import filecmp
 import os
 import posixpath

@@ -3,8 +3,6 @@
 A file is walked in the same way for both purposes. One in which no path changes keeps its bytes.
 """
 
-from __future__ import annotations
-
 import codecs
 import csv
 import io
@@ -238,7 +236,7 @@ def is_same_yaml(one: bytes, other: bytes) -> bool:
     """Tell whether two files are YAML with the same data."""
     try:
         return bool(yaml.safe_load(one) == yaml.safe_load(other))
-    except (yaml.YAMLError, ValueError, RecursionError):
+    except yaml.YAMLError, ValueError, RecursionError:
         return False
 
 

@@ -1,7 +1,5 @@
 """Tells from its pixels alone whether an image could be a photo."""
 
-from __future__ import annotations
-
 from enum import Enum, auto
 from pathlib import Path
 

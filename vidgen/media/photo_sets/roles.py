@@ -4,8 +4,6 @@ The annotation files decide. A word such as gt or normal in a name is only a hin
 pixels or the layout have to agree. A map that looks like a photo is always doubtful.
 """
 
-from __future__ import annotations
-
 import functools
 import itertools
 import re

@@ -3,8 +3,6 @@
 Source: `check_det_dataset` in ultralytics/data/utils.py. Without `path`, the folder is the file's own.
 """
 
-from __future__ import annotations
-
 import os
 from dataclasses import dataclass
 from pathlib import Path

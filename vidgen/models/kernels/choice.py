@@ -1,7 +1,5 @@
 """Decides where a kernel takes the place of torch."""
 
-from __future__ import annotations
-
 import os
 
 import torch

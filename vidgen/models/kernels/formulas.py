@@ -5,18 +5,15 @@ alone are written for both. Its constants are floats, such as `1.0 - x`, because
 names them directly, and not as attributes of a module.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
-from typing import Any, TypeAlias, TypeVar
+from typing import Any
 
 import numpy as np
 import torch
 from torch import Tensor
 
-Values: TypeAlias = Any
+type Values = Any
 """A tensor, or one number in a kernel."""
-Function = TypeVar("Function", bound=Callable[..., Any])
 
 FOR_NUMBERS: dict[Callable[..., Any], Callable[..., Any]] = {}
 """What Numba compiles in place of each function that a kernel may call."""
@@ -25,13 +22,13 @@ _SQRT_2 = 2**0.5
 _EXPONENT_BITS = 0x7F800000
 
 
-def jitable(function: Function) -> Function:
+def jitable[Function: Callable[..., Any]](function: Function) -> Function:
     """Let kernels call a function. This is `numba.extending.register_jitable`, put off until Numba is needed."""
     FOR_NUMBERS[function] = function
     return function
 
 
-def _for_numbers(twin: Callable[..., Any]) -> Callable[[Function], Function]:
+def _for_numbers[Function: Callable[..., Any]](twin: Callable[..., Any]) -> Callable[[Function], Function]:
     def register(primitive: Function) -> Function:
         FOR_NUMBERS[primitive] = twin
         return primitive

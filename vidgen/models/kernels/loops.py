@@ -1,7 +1,5 @@
 """Loops over pixels, which Numba compiles on their first call and keeps on disk. No other module imports Numba."""
 
-from __future__ import annotations
-
 import enum
 import hashlib
 import logging

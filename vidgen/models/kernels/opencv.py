@@ -1,7 +1,5 @@
 """Operations on the planes of tensors [N,C,H,W] that OpenCV does several times as fast as torch, with the same result."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 from torch import Tensor

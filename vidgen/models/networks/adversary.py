@@ -1,7 +1,5 @@
 """A discriminator with its objective, image pool and loss weights, shared by all translators."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Looks up textures in an atlas that has been halved across and down separately."""
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 from torch.nn import functional as F

@@ -1,7 +1,5 @@
 """Options of the building blocks, as named in configurations. Does not import torch."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 NormKind = Literal["batch", "instance", "none"]

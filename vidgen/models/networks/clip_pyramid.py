@@ -7,8 +7,6 @@ deviation is zero, nothing can move. Levels count from 0, the coarsest, and each
 float [T,C,H,W].
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -4,8 +4,6 @@ Source: Wang et al., "High-Resolution Image Synthesis and Semantic Manipulation 
 and the authors' release. pix2pix's ResNet generator is the global network too.
 """
 
-from __future__ import annotations
-
 import itertools
 import re
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """The first layer of the compact generator, which turns labels and further channels into a few learned ones."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import torch

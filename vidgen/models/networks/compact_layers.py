@@ -1,7 +1,5 @@
 """The layers of the compact generator: modulated blocks, tails, and the encoder of the past."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Sequence
 from typing import NamedTuple

@@ -1,16 +1,11 @@
 """Values that follow from a module's weights alone, such as mipmaps, and are kept until those weights change."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
-from typing import Any, TypeVar
+from typing import Any
 from weakref import WeakKeyDictionary
 
 import torch
 from torch import Tensor, nn
-
-Module = TypeVar("Module", bound=nn.Module)
-Result = TypeVar("Result")
 
 _kept: WeakKeyDictionary[nn.Module, dict[Callable[..., Any], tuple[tuple[int, ...], Any]]] = WeakKeyDictionary()
 
@@ -20,7 +15,7 @@ def version_of(tensors: Iterable[Tensor]) -> tuple[int, ...]:
     return tuple(part for tensor in tensors for part in (tensor.data_ptr(), tensor._version))
 
 
-def derived(module: Module, compute: Callable[[Module], Result]) -> Result:
+def derived[Module: nn.Module, Result](module: Module, compute: Callable[[Module], Result]) -> Result:
     """Return `compute(module)`, without gradients. It is computed again once a parameter has been changed or moved."""
     parameters = list(module.parameters())
     if any(tensor.is_inference() for tensor in parameters):  # such tensors do not count their changes

@@ -3,8 +3,6 @@
 Source: Oquab et al., "DINOv2: Learning Robust Visual Features without Supervision", TMLR 2024.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """Patch discriminators: each output value classifies one patch of the input as real or generated."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from torch import Tensor, nn

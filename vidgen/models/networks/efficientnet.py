@@ -5,8 +5,6 @@ out squeeze-and-excitation and use ReLU6. The weights were trained in TensorFlow
 the odd pixel on the right and at the bottom, and the input is images in -1..1.
 """
 
-from __future__ import annotations
-
 import functools
 import math
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Conversion of a `Condition` to the input channels of a network."""
 
-from __future__ import annotations
-
 import torch
 from einops import rearrange
 from torch import Tensor

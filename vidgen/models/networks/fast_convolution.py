@@ -4,8 +4,6 @@
 * A layer that a narrowing 1x1 layer follows only has to compute the channels of that one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """Losses on a pretrained network's features, for generator and discriminators, on frames and pairs of frames."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 

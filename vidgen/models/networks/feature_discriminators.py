@@ -11,8 +11,6 @@ without batch norm; augmentation: Zhao et al., "Differentiable Augmentation for 
 segmentation discriminator: Sushko et al., "You Only Need Adversarial Supervision for Semantic Image Synthesis", ICLR 2021.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

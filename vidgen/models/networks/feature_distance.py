@@ -1,7 +1,5 @@
 """The distance of two images in the features of a pretrained network."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 import torch

@@ -1,7 +1,5 @@
 """The pretrained networks whose features serve losses and labels, and the shapes of their maps. Does not import torch."""
 
-from __future__ import annotations
-
 import os
 from dataclasses import dataclass
 from typing import Final, Literal

@@ -1,7 +1,5 @@
 """Pretrained feature extractors without their weights, which `weights.pretrained` loads."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Literal
 

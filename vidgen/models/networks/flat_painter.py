@@ -8,8 +8,6 @@ Source: averages along rows and columns with distances that grow at edges: Gasta
 Image and Video Processing", SIGGRAPH 2011.
 """
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F

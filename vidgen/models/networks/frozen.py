@@ -1,9 +1,7 @@
 """Parts for building a frozen network from the tensors of a published file."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 import torch
 from torch import Tensor, nn
@@ -13,12 +11,11 @@ from vidgen.errors import CheckpointError
 from vidgen.models.networks import onednn
 
 Tensors = Mapping[str, Tensor]
-Module = TypeVar("Module", bound=nn.Module)
 
 IMAGENET_MEAN, IMAGENET_DEVIATION = (0.485, 0.456, 0.406), (0.229, 0.224, 0.225)
 
 
-def fill(module: Module, tensors: Tensors, what: str, *, prefix: str = "") -> Module:
+def fill[Module: nn.Module](module: Module, tensors: Tensors, what: str, *, prefix: str = "") -> Module:
     """`module` with the tensors whose names begin with `prefix`, frozen. Others are ignored, but none of its own may be missing.
 
     A module on the device "meta" takes the tensors themselves, which saves copying them.
@@ -67,7 +64,7 @@ def fold_batch_norm(convolution: nn.Conv2d, weights: Tensors, name: str, norm: s
     convolution.bias.copy_(offset - mean * scale)
 
 
-def empty(build: Callable[[], Module]) -> Module:
+def empty[Module: nn.Module](build: Callable[[], Module]) -> Module:
     """The module that `build` makes, with uninitialized tensors: drawing random values would take seconds."""
     with torch.device("meta"):
         module = build()

@@ -1,7 +1,5 @@
 """Holistically-nested edge detection, the detector behind SketchyGAN's edge maps; loads the weights of its PyTorch port."""
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F

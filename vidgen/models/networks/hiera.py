@@ -5,8 +5,6 @@ Grids are [B,H,W,C] here. The tensors are named as in Hugging Face's transformer
 Source: Ryali et al., "Hiera: A Hierarchical Vision Transformer without the Bells-and-Whistles", ICML 2023.
 """
 
-from __future__ import annotations
-
 import itertools
 
 from einops import rearrange

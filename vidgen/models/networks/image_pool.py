@@ -1,7 +1,5 @@
 """A history of generated images for discriminators."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import torch

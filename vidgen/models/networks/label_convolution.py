@@ -4,8 +4,6 @@ A convolution over one-hot channels adds, for each pixel of its window, one colu
 class, as in most of a street, the sum is the same for every pixel of that class; elsewhere it is a sum of table rows.
 """
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F

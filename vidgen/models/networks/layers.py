@@ -1,7 +1,5 @@
 """Convolution blocks shared by several translators."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
 from typing import Literal

@@ -9,8 +9,6 @@ Source: Ronneberger et al., "U-Net", MICCAI 2015; modulation: Perez et al., "FiL
 Aitken et al., "Checkerboard artifact free sub-pixel convolution", 2017.
 """
 
-from __future__ import annotations
-
 import itertools
 
 import torch

@@ -1,7 +1,5 @@
 """Losses shared by several translators. All return float32 scalars."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Literal
 

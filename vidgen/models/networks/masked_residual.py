@@ -4,8 +4,6 @@ Source: Chen and Hays, "SketchyGAN: Towards Diverse and Realistic Sketch to Imag
 release, whose units differ from the paper's; `Form` covers both.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable
 from functools import partial

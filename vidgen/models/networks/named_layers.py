@@ -1,7 +1,5 @@
 """Frozen layers that run straight from the tensors of a published file, so that a network costs no time to build."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import torch

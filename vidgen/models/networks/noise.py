@@ -1,7 +1,5 @@
 """Noise for generators at inference: drawn from seeds, or supplied by code that runs a generator as a pure function."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar

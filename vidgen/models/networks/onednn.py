@@ -1,7 +1,5 @@
 """The direct convolution of oneDNN with packed weights, through the operators that torch keeps for its compiler."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 import torch

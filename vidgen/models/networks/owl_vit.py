@@ -5,8 +5,6 @@ The tensors are named as in Hugging Face's transformers, which takes longer to i
 Source: Minderer et al., "Simple Open-Vocabulary Object Detection with Vision Transformers", ECCV 2022.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import torch

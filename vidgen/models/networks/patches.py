@@ -10,8 +10,6 @@ SIGGRAPH 2009. Deliberate differences: patches are compared by their leading pri
 matches of the level below, and the distances for completeness are searched the same way in the other direction.
 """
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """Operations on a few planes at full size, which take longer than they seem to. In inference on a CPU they use faster ways."""
 
-from __future__ import annotations
-
 import functools
 
 import torch

@@ -1,7 +1,5 @@
 """Real frames that travel in a model's file."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import safetensors

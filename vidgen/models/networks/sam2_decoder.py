@@ -5,8 +5,6 @@ The tensors are named as in Hugging Face's transformers.
 Source: Ravi et al., "SAM 2: Segment Anything in Images and Videos", ICLR 2025, section 4 and appendix D.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import NamedTuple

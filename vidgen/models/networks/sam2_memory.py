@@ -5,8 +5,6 @@ Grids are square, and tokens are [1,N,C]. The tensors are named as in Hugging Fa
 Source: Ravi et al., "SAM 2: Segment Anything in Images and Videos", ICLR 2025, section 4 and appendix D.
 """
 
-from __future__ import annotations
-
 import functools
 import math
 from collections.abc import Mapping

@@ -7,8 +7,6 @@ Source: a code taken from the real image in training and sampled afterwards: Zhu
 Translation", NeurIPS 2017.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import torch

@@ -4,8 +4,6 @@ The denoiser factors a 3x3x3 convolution into one over space and one over time, 
 Closer Look at Spatiotemporal Convolutions for Action Recognition", CVPR 2018.
 """
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F

@@ -5,8 +5,6 @@ Source: Zhang et al., "Style Transfer for Anime Sketches with Enhanced Residual 
 equations 3 and 4.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

@@ -4,8 +4,6 @@ Source: modulation by style: Huang and Belongie, "Arbitrary Style Transfer in Re
 Instance Normalization", ICCV 2017. The network of style2paints V1 is `style_unet`.
 """
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor, nn
 

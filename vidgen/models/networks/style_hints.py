@@ -3,8 +3,6 @@
 Source: Zhang et al., ACPR 2017 (style2paints V1): the 4096 numbers of the first fully connected layer of VGG, before its ReLU.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Iterable
 

@@ -6,8 +6,6 @@ states neither norms nor activations. All layers have leaky ReLUs here, since pl
 encoder may have norms: the hint adds a constant per channel, which instance norm would subtract again.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import torch

@@ -1,7 +1,5 @@
 """Fixed noise that repeats over a frame. It gives a network something to draw texture from where the labels are flat."""
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 

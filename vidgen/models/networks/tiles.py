@@ -1,7 +1,5 @@
 """Large frames computed tile by tile. Each tile reads as far around it as its result depends on, so there are no seams."""
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections.abc import Callable, Mapping
@@ -46,7 +44,7 @@ def split(size: Size, most: Size, multiple: int) -> list[Window]:
         step = math.ceil(length / math.ceil(length / longest) / multiple) * multiple
         return [(start, min(start + step, length)) for start in range(0, length, step)]
 
-    rows, columns = map(spans, size, most)
+    rows, columns = map(spans, size, most, strict=True)
     return [Window(top, left, bottom, right) for (top, bottom), (left, right) in itertools.product(rows, columns)]
 
 

@@ -3,8 +3,6 @@
 Source: Isola et al., "Image-to-Image Translation with Conditional Adversarial Networks", CVPR 2017, appendix 6.1.1.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import torch

@@ -1,7 +1,5 @@
 """Images sampled along a flow: by OpenCV in inference on a CPU, and by torch otherwise."""
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 

@@ -6,8 +6,6 @@ quickly ends and starts again at once, so nothing is added for it. An end or a s
 through the frames that still show it.
 """
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Iterator, Sequence

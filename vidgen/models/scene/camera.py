@@ -5,8 +5,6 @@ by things that move. The parallax is the flow that is left once the frames are r
 `vidgen.streets` estimates the camera from label maps instead of pixels.
 """
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Background subtraction: how a frame differs from what most other frames show in each place, on the coarse grid."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Alpha compositing and color matching."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

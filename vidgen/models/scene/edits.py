@@ -1,7 +1,5 @@
 """An edit as a value: objects with keyed transforms, and repainted areas. Times are frame indices, lengths are pixels."""
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections.abc import Callable, Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Effects that need no clean plate: an object made unrecognizable, and another background behind the subjects."""
 
-from __future__ import annotations
-
 import math
 
 import cv2

@@ -3,8 +3,6 @@
 An area gets the exemplar of its class with the most similar outline, and keeps it for as long as it fits.
 """
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

@@ -3,8 +3,6 @@
 The area is always compared with its labeled frame, by normalized cross-correlation. So it cannot drift onto something else.
 """
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator

@@ -3,8 +3,6 @@
 OpenCV converts the colors, since the rounding of FFmpeg's scaler depends on the CPU.
 """
 
-from __future__ import annotations
-
 import contextlib
 import functools
 from collections.abc import Iterable, Iterator

@@ -1,7 +1,5 @@
 """What covers the background of each frame, on the coarse grid: the selected objects, their shadows, and subjects that move."""
 
-from __future__ import annotations
-
 import functools
 from typing import NamedTuple
 

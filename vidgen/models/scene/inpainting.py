@@ -4,8 +4,6 @@ Source: Criminisi et al., "Region Filling and Object Removal by Exemplar-Based I
 exhaustive template matching, at a reduced size; pixels are those of the search.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from typing import NamedTuple

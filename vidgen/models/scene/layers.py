@@ -1,7 +1,5 @@
 """Objects as layers: where an edit places them, in which order, and the label maps that result."""
 
-from __future__ import annotations
-
 import functools
 import math
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """What the label maps of a clip tell as a whole: which classes are subjects, which hides which, and what lies behind them."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Iterator, Sequence
 

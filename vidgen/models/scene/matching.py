@@ -1,7 +1,5 @@
 """For bare label maps, as from another program: which frame of a model's footage they show, and what was done to its objects."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import NamedTuple

@@ -4,8 +4,6 @@ With the background B known, and the foreground F taken from just inside, alpha 
 I = alpha F + (1 - alpha) B (Smith and Blinn, "Blue Screen Matting", 1996). The mask decides where F and B look alike.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from vidgen.media.imaging.areas import box_of

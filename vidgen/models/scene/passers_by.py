@@ -5,8 +5,6 @@ One frame cannot tell: someone who is half hidden by the object is as small as a
 some time it is apart from all objects, or too large to be carried. Everything is on the coarse grid.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple

@@ -8,8 +8,6 @@ Pixels are those of the label maps. Patches are searched in *blocks* of pixels, 
 Source: Yu et al., "Lagrangian Texture Advection: Preserving both Spectrum and Velocity Field", TVCG 2011.
 """
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace

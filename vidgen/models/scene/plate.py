@@ -10,8 +10,6 @@ Its hole is found (`foreground`), and each cell of it is filled from the first o
 Anchors depend on each other as hierarchical B-frames do, so a plate is the same in whichever order frames are asked for.
 """
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Iterator
 

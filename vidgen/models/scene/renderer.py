@@ -1,7 +1,5 @@
 """Renders an edit of a scene. Commands, Python and the studio all come here."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable, Sequence
 

@@ -4,8 +4,6 @@ The first, *darkening*, also holds where something bright has passed, such as fo
 for any dark stone. Both are `lost_light`, on the coarse grid. Lengths are in *heights* of the object.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """A scene: the frames of a clip and its label maps, at random access and in bounded memory."""
 
-from __future__ import annotations
-
 import functools
 import zlib
 from array import array

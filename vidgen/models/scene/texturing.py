@@ -4,8 +4,6 @@ A map of the clip gives its frame. An edit of one is inferred, and goes to the r
 exemplars; on a street, the nearest kept frame lies over them, carried along by the camera that the maps tell.
 """
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

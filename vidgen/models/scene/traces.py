@@ -4,8 +4,6 @@ Such a *trace* differs from the background (`changes`), hangs on the object, and
 Everything is on the coarse grid.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from vidgen.media.imaging.areas import connected_to

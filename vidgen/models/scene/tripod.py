@@ -5,8 +5,6 @@ and Kanade, 1981), from the *reference* of each block of frames into its frames 
 frames then has three steps at most.
 """
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable
 

@@ -8,8 +8,6 @@ Flow-Guided Video Inpainting", CVPR 2019). A view is judged by its mismatch m, t
 If the camera stands, far frames fit as well as near ones, so those are preferred in which the objects are far from the place.
 """
 
-from __future__ import annotations
-
 import functools
 import itertools
 from collections import Counter

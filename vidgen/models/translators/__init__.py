@@ -1,7 +1,5 @@
 """The published systems, one file each, with their configurations in `settings`. Adding a file registers a translator."""
 
-from __future__ import annotations
-
 import importlib
 import logging
 import os

@@ -17,7 +17,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
-from typing import TYPE_CHECKING, Any, Generic, Literal, Protocol, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Literal, Protocol, Self
 
 from torch import Tensor, nn
 
@@ -36,9 +36,6 @@ class Carry(Protocol):
     """State passed from one window of a video to the next; None starts a video."""
 
     def detach(self) -> Self: ...
-
-
-CarryT = TypeVar("CarryT", bound=Carry)
 
 
 class Steps(Protocol):
@@ -69,7 +66,7 @@ class Steps(Protocol):
         """Return the pictures of `Translator.explain` for the frame that was finished last."""
 
 
-class Translator(nn.Module, ABC, Generic[CarryT]):
+class Translator[CarryT: Carry](nn.Module, ABC):
     """Base class of all translators. It holds only weights: state that changes along a video is in the carry, training state in the
     step, and state that is constant during a stage in the memory.
 
@@ -220,7 +217,7 @@ def feature_inputs(config: ConditionalConfig, batch: Batch, output: Output) -> t
     return fold_time(output.frames), fold_time(batch.window_target), fold_time(condition)
 
 
-class FeatureTranslator(Translator[CarryT]):
+class FeatureTranslator[CarryT: Carry](Translator[CarryT]):
     """Base class of image translators with optional losses on pretrained features."""
 
     config: ConditionalConfig

@@ -3,8 +3,6 @@
 Levels count from 0, the coarsest. Images are float [B,3,H,W] in -1..1; sizes are (height, width) in pixels.
 """
 
-from __future__ import annotations
-
 from abc import abstractmethod
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -17,7 +15,7 @@ from torch.nn import functional as F
 from vidgen.errors import ConfigError
 from vidgen.models.networks.losses import accuracy, gradient_penalty
 from vidgen.models.networks.single_image import Pyramid, Size, noise_loop, noise_walk, random_window, resize_to
-from vidgen.models.translators.base import CarryT, Translator
+from vidgen.models.translators.base import Carry, Translator
 from vidgen.models.translators.settings.cascade import SingleImageConfig
 from vidgen.types import Batch, Condition, Losses, Output, Stage
 
@@ -25,7 +23,7 @@ _SAME_IMAGE = 0.04
 """Largest mean difference of equal images, in units of -1..1: it allows for other methods of downscaling and compression."""
 
 
-class Cascade(Translator[CarryT]):
+class Cascade[CarryT: Carry](Translator[CarryT]):
     """A pyramid of generators for one image or clip, trained from coarse to fine; each scale starts from the one below.
 
     Buffers:

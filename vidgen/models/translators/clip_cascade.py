@@ -4,8 +4,6 @@ Every level is convolutional in time, so a frame is a function of the noise of t
 can therefore be drawn by itself, and noise that repeats gives a loop without a seam.
 """
 
-from __future__ import annotations
-
 import itertools
 from abc import abstractmethod
 from collections.abc import Iterable, Mapping, Sequence

@@ -7,8 +7,6 @@ Source: Nikankin, Haim, Irani, "SinFusion", ICML 2023, for diffusion on crops of
 JMLR 2022; Salimans and Ho, "Progressive Distillation", ICLR 2022, for the prediction of velocity.
 """
 
-from __future__ import annotations
-
 import math
 
 import torch

@@ -6,8 +6,6 @@ crops; there is no batch normalization; the coarsest scale has no reconstruction
 is centered on zero.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import torch

@@ -5,8 +5,6 @@ Stages pass on features, not images. Deliberate difference: the network has its 
 inactive until their turn. As in the authors' code, several generator updates in a step share the gradients of one backward pass.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -7,8 +7,6 @@ own; a sliced Wasserstein distance moves the colors from the first step; results
 stay plain.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import torch

@@ -5,8 +5,6 @@ Deliberate differences: learning rates decay per step; the configuration selects
 dropout depends only on the seed, so a video does not flicker.
 """
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable
 

@@ -7,8 +7,6 @@ run; objects without a known style get the neutral one. Off by default, since th
 logits, spectral norm, resize-convolution, L1 and edge losses.
 """
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F

@@ -5,8 +5,6 @@ Deliberate differences: geometry places and orders the segments (`vidgen.streets
 residual U-Net; and it trains on canvases from other photos, as in use, not on damaged copies of its targets.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterable
 from typing import Any

@@ -6,8 +6,6 @@ scales are floats (the code rounds to 8 bits); borders are mirrored on all four 
 current weights.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace

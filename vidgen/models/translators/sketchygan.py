@@ -6,8 +6,6 @@ normalization stores averages for inference, the projected noise is not normaliz
 head has no spectral normalization, and the discriminator sees the real images of the generator's pairs.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterable
 from dataclasses import replace

@@ -7,8 +7,6 @@ as soft target, since equation 3 as printed drives all of them to 1 (`discrimina
 generator aims for the outputs of the desired style instead of raising all of them.
 """
 
-from __future__ import annotations
-
 import itertools
 import logging
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Pictures of the parts from which a sequential generator has made a frame."""
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 

@@ -1,7 +1,5 @@
 """From settings to a model. This is the only place that asks for the kind of a generator."""
 
-from __future__ import annotations
-
 from vidgen.errors import ConfigError
 from vidgen.models.translators.base import Networks
 from vidgen.models.vid2vid.earlier.canvas import CanvasModel

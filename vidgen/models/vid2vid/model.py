@@ -3,8 +3,6 @@
 The defaults are those of the paper. Each file in `generators` has a subclass that draws, and overrides what it does otherwise.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Any, cast

@@ -8,8 +8,6 @@ every scale and every frame. All that passes from one frame to the next is in th
 Source: Wang et al., "Video-to-Video Synthesis", NeurIPS 2018, equations 4 and 9.
 """
 
-from __future__ import annotations
-
 from abc import abstractmethod
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace

@@ -3,8 +3,6 @@
 Source: the supplement of Wang et al., "Video-to-Video Synthesis", NeurIPS 2018, and the training scripts of its release.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """The conditions of the last few frames as planes of floats, which is how the published and the compact generators read them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace

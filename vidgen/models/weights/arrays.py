@@ -1,7 +1,5 @@
 """Reads pix2pixHD's `.npy` files of clusters, which are pickled dictionaries, without executing code in them."""
 
-from __future__ import annotations
-
 import io
 import re
 from collections.abc import Mapping

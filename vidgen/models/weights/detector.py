@@ -1,7 +1,5 @@
 """Finds things in an image by their English names: `hub.load(hub.OWL_VIT).detect(image, ["dog", "flag"])`."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -10,12 +10,11 @@ import functools
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     import torch
 
-Module = TypeVar("Module", bound="torch.nn.Module")
 
 _name = ContextVar("pretrained_device", default="cpu")
 
@@ -41,7 +40,7 @@ def current_device() -> torch.device:
     return _resolve(_name.get())
 
 
-def offload(network: Module) -> Module:
+def offload[Module: torch.nn.Module](network: Module) -> Module:
     """Move a network to the current device. Calls then copy their positional tensors there, and the results back."""
     import torch
 

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 import pydantic
 from safetensors import SafetensorError
@@ -31,9 +31,6 @@ class Stored(pydantic.BaseModel):
     model_config = pydantic.ConfigDict(extra="ignore", strict=True, frozen=True, allow_inf_nan=False)
 
 
-S = TypeVar("S", bound=Stored)
-
-
 @dataclass
 class Weights:
     """The content of a weights file: named tensors and text metadata (configuration, labels, versions)."""
@@ -54,7 +51,7 @@ def pack(tensors: Mapping[str, Tensor], metadata: Mapping[str, str]) -> bytes:
     return save(plain, {METADATA_KEY: json.dumps(dict(metadata), sort_keys=True)} if metadata else None)
 
 
-def read_json(path: Path, kind: type[S]) -> S:
+def read_json[S: Stored](path: Path, kind: type[S]) -> S:
     """Read and validate a small JSON file.
 
     Raises:

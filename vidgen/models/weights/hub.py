@@ -17,7 +17,7 @@ from dataclasses import dataclass, field
 from http import HTTPStatus
 from http.client import responses
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
 from vidgen.errors import CheckpointError, OutputError
@@ -32,7 +32,6 @@ if TYPE_CHECKING:
     from vidgen.models.weights.detector import Detector
     from vidgen.models.weights.sam import Sam
 
-Built = TypeVar("Built")
 
 FOLDER_VARIABLE = "VIDGEN_PRETRAINED"
 """Names a folder with a subfolder for each network, such as `dinov2-small`. What is there is not downloaded."""
@@ -67,7 +66,7 @@ class Source:
 
 
 @dataclass(frozen=True)
-class Network(Source, Generic[Built]):
+class Network[Built](Source):
     """A network whose files are known.
 
     Attributes:
@@ -141,7 +140,7 @@ def _tensors(folder: Path) -> Tensors:
 
     try:
         return load_file(folder / WEIGHTS)
-    except (OSError, RuntimeError, SafetensorError):  # some network and FUSE mounts cannot map files
+    except OSError, RuntimeError, SafetensorError:  # some network and FUSE mounts cannot map files
         return load((folder / WEIGHTS).read_bytes())
 
 
@@ -180,7 +179,7 @@ CLASSIFIER = Network(RESNET18.repository, RESNET18.revision, RESNET18.checksums,
 NETWORKS: dict[str, Network[Any]] = {network.name: network for network in (SAM, DINOV2, OWL_VIT, RESNET18)}
 
 
-def load(network: Network[Built]) -> Built:
+def load[Built](network: Network[Built]) -> Built:
     """A network, ready for use on the `current_device`. All callers in a process share it, so none may move or change it.
 
     Raises:
@@ -191,7 +190,7 @@ def load(network: Network[Built]) -> Built:
     return built
 
 
-def load_if_available(network: Network[Built], *, otherwise: str) -> Built | None:
+def load_if_available[Built](network: Network[Built], *, otherwise: str) -> Built | None:
     """Like `load`, but offline it warns and returns None; see `find`."""
     return None if find(network, otherwise=otherwise) is None else load(network)
 

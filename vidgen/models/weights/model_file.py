@@ -1,7 +1,5 @@
 """Model cards: versioned metadata that make a model file self-contained."""
 
-from __future__ import annotations
-
 import json
 import logging
 import math
@@ -190,7 +188,7 @@ def _files_of_run(where: Path) -> dict[str, Path]:
     try:
         named = config.read(place).data.get("train", {}).get("pretrained", {})
         return {name: Path(path) for name, path in named.items()}
-    except (VidgenError, AttributeError, TypeError):
+    except VidgenError, AttributeError, TypeError:
         return {}
 
 

@@ -3,8 +3,6 @@
 Translators declare their networks (`pretrained(config)`). A missing network is always an error.
 """
 
-from __future__ import annotations
-
 import copy
 import functools
 import re

@@ -5,8 +5,6 @@ file and every weight of our module must match. Missing networks, such as the di
 untrained, and the result says so.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The pretrained networks whose files the user brings, and the error for a missing one. Does not import torch."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

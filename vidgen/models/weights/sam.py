@@ -3,8 +3,6 @@
 Source: Ravi et al., "SAM 2: Segment Anything in Images and Videos", ICLR 2025.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

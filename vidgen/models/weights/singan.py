@@ -4,8 +4,6 @@ The files read are `<scale>/netG.pth` and `<scale>/netD.pth` (state dicts) and `
 tensors). `Gs.pth` holds pickled modules and is never opened.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Reads external weights without executing code in them."""
 
-from __future__ import annotations
-
 import zipfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Lays out the annotations of a street as the tools of YOLO, MOTChallenge, Cityscapes and COCO expect them."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Describes the camera and the 3D boxes of a plan as JSON values, in meters, with OpenCV's axes: right, down and ahead."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -6,8 +6,6 @@ The ids are the planner's, or those of a user's instance maps. The latter may gi
 the classes, and may be numbered anew in each frame.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -156,7 +154,7 @@ class Tracks:
             self._by_id, self._sightings, self._places = {}, {}, None
         single = [one for one in objects if one.id is not None]
         by_id = list(map(self._track_of_id, single))
-        tracks = map(Candidates, by_id, by_id if flow is None else self._follow(single, flow))
+        tracks = map(Candidates, by_id, by_id if flow is None else self._follow(single, flow), strict=True)
         return [Candidates() if one.id is None else next(tracks) for one in objects]
 
     def numbers(self) -> list[int]:

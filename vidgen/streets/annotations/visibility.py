@@ -1,7 +1,5 @@
 """Estimates which share of a vehicle or a person is in view, from the body that the plan has for it."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

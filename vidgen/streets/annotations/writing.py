@@ -1,7 +1,5 @@
 """Writes the ground truth of a street: what its canvases show, in the conventions of Cityscapes, KITTI and COCO."""
 
-from __future__ import annotations
-
 import json
 import logging
 import shutil

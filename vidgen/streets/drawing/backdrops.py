@@ -1,7 +1,5 @@
 """What the camera never passes: the sky, which only turns with it, and the car's own hood."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -6,8 +6,6 @@ Windows are a second pass, which dims what lies behind them and adds their refle
 Source: Schlick, "An Inexpensive BRDF Model for Physically-based Rendering", 1994.
 """
 
-from __future__ import annotations
-
 import functools
 
 import cv2

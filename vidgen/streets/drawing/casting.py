@@ -3,8 +3,6 @@
 All costs are relative to 1 for a silhouette that misses the plate.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Darkens the ground under vehicles and figures, which hide the sky from it."""
 
-from __future__ import annotations
-
 import functools
 
 import cv2

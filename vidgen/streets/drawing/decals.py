@@ -1,7 +1,5 @@
 """Shapes that lie on the ground, drawn with smooth edges: paint, and the gutter, face and top of a curb."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import cv2

@@ -3,8 +3,6 @@
 Source: Saito and Takahashi, "Comprehensible Rendering of 3-D Shapes", SIGGRAPH 1990.
 """
 
-from __future__ import annotations
-
 import functools
 from dataclasses import dataclass
 

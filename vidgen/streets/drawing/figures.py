@@ -1,7 +1,5 @@
 """Draws the people and two-wheelers of a plan, behind the vehicles, walls and plants that stand in front of them."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import cv2

@@ -1,7 +1,5 @@
 """Draws poles, trunks, signs and traffic lights where the plan has them, and nothing far outside their labels."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

@@ -1,7 +1,5 @@
 """Where each pixel of the scenery lies: on which surface, how far away, and where it was a frame ago. It needs no texture."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Iterator
 from dataclasses import replace

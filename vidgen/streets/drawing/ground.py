@@ -5,8 +5,6 @@
 Textures lie in meters. They are looked up in blocks of about one distance and angle, each at the resolution that it needs.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator
 

@@ -3,8 +3,6 @@
 Source: Schaufler, "Dynamically Generated Impostors", 1995.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

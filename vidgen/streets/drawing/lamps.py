@@ -1,7 +1,5 @@
 """What shines in the dark: the headlights and tail lights of vehicles, and the lit lens of a traffic light."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -1,7 +1,5 @@
 """Objects as they are laid over the surfaces of a frame."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import IntEnum
 

@@ -1,7 +1,5 @@
 """The mesh and the colors of each figure, which follow from a number, its *look*."""
 
-from __future__ import annotations
-
 import functools
 from collections import Counter
 from collections.abc import Iterable

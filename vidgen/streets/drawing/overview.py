@@ -1,7 +1,5 @@
 """Pictures that explain a street: its map from above, its depth, and the meters on its surfaces. All are uint8 [H,W,3]."""
 
-from __future__ import annotations
-
 import itertools
 
 import cv2

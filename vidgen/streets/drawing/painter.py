@@ -1,7 +1,5 @@
 """Draws the plans of one shot: first the scenery, then the objects."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import cv2

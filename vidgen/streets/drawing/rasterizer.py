@@ -4,8 +4,6 @@ The values of a triangle with the corners a, b and c are kept as a block of four
 interpolation is barycentric. So one pass gives each pixel its place in such a table, and `cv2.remap` looks up any number of values.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

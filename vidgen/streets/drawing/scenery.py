@@ -1,7 +1,5 @@
 """Draws what stands still behind the objects: sky, walls and ground, and the crowns of trees over them."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

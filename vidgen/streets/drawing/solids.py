@@ -1,7 +1,5 @@
 """Poles, trunks, and things that no photo shows: the shape of their labels, straightened, and shaded as if it were round."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -1,7 +1,5 @@
 """What makes a tree of a patch of leaves: a ragged outline and a trunk. Label maps draw crowns smooth, and call trunks foliage."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -1,7 +1,5 @@
 """Draws the vehicles of a plan, behind the walls and plants that stand in front of it."""
 
-from __future__ import annotations
-
 import math
 
 import cv2

@@ -1,7 +1,5 @@
 """The window of a frame in which a mesh is rendered, and the way from its samples to pixels."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

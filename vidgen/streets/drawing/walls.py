@@ -1,7 +1,5 @@
 """Lays a picture on each wall of the map, at its true scale. A house gets as many floors as its height has room for."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

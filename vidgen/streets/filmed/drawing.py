@@ -1,7 +1,5 @@
 """What lighting gets of a filmed frame."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from typing import ClassVar

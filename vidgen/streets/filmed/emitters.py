@@ -3,8 +3,6 @@
 All maps have one reduced size.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

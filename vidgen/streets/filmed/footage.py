@@ -4,8 +4,6 @@ Label maps tremble, and miss the true outlines by some pixels. So each map is av
 enlarged along the edges of the frame.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

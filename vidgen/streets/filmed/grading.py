@@ -4,8 +4,6 @@ One matrix serves the whole frame, so no outline of a label shows. It is the lea
 to its color in a drawn street, held near a plain gain for the colors that no surface has, such as those of cars and signs.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

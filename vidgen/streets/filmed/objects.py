@@ -1,7 +1,5 @@
 """Gives labeled objects the distances and identities of the plan's bodies. Their outlines stay those of the labels."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import cv2

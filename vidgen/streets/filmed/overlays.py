@@ -1,7 +1,5 @@
 """Takes black bars and time stamps off a filmed frame before it is lit, and puts them back afterward."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 

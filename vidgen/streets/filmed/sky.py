@@ -4,8 +4,6 @@ A pixel is alpha * sky + (1 - alpha) * foreground. Both colors are continued fro
 Source: Smith and Blinn, "Blue Screen Matting", SIGGRAPH 1996.
 """
 
-from __future__ import annotations
-
 import math
 from typing import NamedTuple
 

@@ -1,11 +1,9 @@
 """The pictures that a library has for houses, fences and trees: those of the rendered town, and those in its own photos."""
 
-from __future__ import annotations
-
 import functools
 import itertools
 from collections.abc import Callable, Sequence
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -31,8 +29,6 @@ _NUM_SHARED_LEVELS = 24
 _OFFICE_M = 24.0
 """A house that is higher is an office block."""
 
-Made = TypeVar("Made")
-
 
 class Picture(NamedTuple):
     """An entry of a catalog. A filmed one has the library's number of its photo; see `Piece` for the rest."""
@@ -44,7 +40,7 @@ class Picture(NamedTuple):
     tones: tuple[float, ...] = ()
 
 
-class _Recent(Generic[Made]):
+class _Recent[Made]:
     """A cache of the textures in view. A new one displaces those that the camera has passed. Threads may share it."""
 
     def __init__(self, make: Callable[[Picture, int | None], Made]) -> None:

@@ -4,8 +4,6 @@ It is the memory bank of Qi et al., "Semi-parametric Image Synthesis", CVPR 2018
 2n is the stored photo n, and 2n + 1 its mirror image. Objects are numbered in the same way.
 """
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

@@ -4,8 +4,6 @@ The file of a figure has "vertices" in whole "steps" (normal, baked light, texel
 an "atlas", and the "pieces" that its rows belong to.
 """
 
-from __future__ import annotations
-
 import functools
 from dataclasses import dataclass
 from enum import IntEnum

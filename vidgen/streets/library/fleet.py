@@ -4,8 +4,6 @@ The file of a body has "vertices" in whole "steps" (position, normal, baked ligh
 The file "fleet" lists the bodies with their hulls. weights/shipped/street-credits.txt names the models' makers.
 """
 
-from __future__ import annotations
-
 import functools
 import json
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """What retrieval knows about the photos and objects of a library without decoding them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, fields, replace
 from typing import Self

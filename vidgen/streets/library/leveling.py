@@ -8,8 +8,6 @@ from the middle has the slope
 Source: Lee et al., "Automatic Upright Adjustment of Photographs", CVPR 2012, with only this one vanishing point.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import cv2

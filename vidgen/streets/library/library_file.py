@@ -3,8 +3,6 @@
 Format 1 had no instances, cutouts or black levels, and kept its objects in one table of 14 columns.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, fields

@@ -7,8 +7,6 @@ of the road, which is gray, and its blacks are lifted to those of the footage:
     relit = black + gain * (color - its own black)
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

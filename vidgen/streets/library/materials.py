@@ -4,8 +4,6 @@ A map is uint8 [H,W,3]. Its channels say how brightly a pixel glows at night, ho
 The rest of its normal points across the street.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -1,7 +1,5 @@
 """The files that `tools/street_library` writes: one for each mesh, so that a video reads only those that it shows."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Finds the houses, fences and trees in a photo as in a drive, and turns them into frontal pictures at true scale."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator
 from dataclasses import dataclass, replace

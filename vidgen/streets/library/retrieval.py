@@ -3,8 +3,6 @@
 All costs are relative to 1 for a house that is in view already.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

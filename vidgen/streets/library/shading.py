@@ -6,8 +6,6 @@
 Source: Zhukov, Iones and Kronin, "An Ambient Light Illumination Model", Rendering Techniques 1998.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -1,7 +1,5 @@
 """The houses from which `street-hd` learns its textures: each has two upper floors, and a roof of one height."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

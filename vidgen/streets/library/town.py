@@ -4,8 +4,6 @@ A house is as wide as its lot, and has a ground floor, three upper floors and a 
 reveals and balconies are rendered from there. The ground is gray, with a mean of `NEUTRAL`, and the road runs along its columns.
 """
 
-from __future__ import annotations
-
 import functools
 from pathlib import Path
 

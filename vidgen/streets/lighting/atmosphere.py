@@ -5,8 +5,6 @@ radiances: in those, a few meters of air turn black into gray, and the frame is 
 Source: Koschmieder's law, as in Sakaridis et al., "Semantic Foggy Scene Understanding with Synthetic Data", IJCV 2018.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -3,8 +3,6 @@
 A light is given as the color, 0..255, that asphalt has under it. *Radiance* is the square of a color in 0..1, so lights add up.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

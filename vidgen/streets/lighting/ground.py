@@ -3,8 +3,6 @@
 A *place* is (x, z) in meters: in level coordinates if it is *local*, and else in those of the shot's first frame.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -4,8 +4,6 @@ Each kind has a light map: a view from above, on which every lamp prints its pat
 of it the higher it is. So the time hardly depends on the number of lamps.
 """
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Label maps tell depth only roughly, and differently in each frame. What followed them would tremble, and vanish at the frame's edge.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from vidgen.streets.lighting.ground import Ground

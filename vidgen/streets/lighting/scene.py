@@ -1,7 +1,5 @@
 """A drawing as points in space. Light varies slowly, so most of it is computed on *cells* of two by two pixels."""
 
-from __future__ import annotations
-
 import functools
 
 import cv2

@@ -1,7 +1,5 @@
 """Snow that lies on all that faces up. The road has the ruts of earlier traffic, and each vehicle leaves tracks of its own."""
 
-from __future__ import annotations
-
 from collections import deque
 
 import numpy as np

@@ -6,8 +6,6 @@ The photos were taken under an even sky, so their colors serve as reflectances, 
 reflectance. A wet road then mirrors the radiance, fog veils it, and a camera's tone curve makes an image of it.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

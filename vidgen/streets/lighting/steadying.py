@@ -4,8 +4,6 @@ Walls come and go with their labels. In clear air that hardly shows, but fog pai
 blurred, and averaged over time along the camera's motion. Objects have no part in this, or they would leave trails.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

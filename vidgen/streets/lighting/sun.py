@@ -4,8 +4,6 @@ Each caster is projected along the light onto the ground: vehicles by their hull
 trees as `Landmarks`. An object is in the shade if its own shadow would fall into that of the scenery.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -4,8 +4,6 @@ Each cell above the ground is moved to where its mirror image is seen. What the 
 Source: Cichocki, "Optimized Pixel-Projected Reflections for Planar Reflectors", SIGGRAPH 2017.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

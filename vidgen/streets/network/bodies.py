@@ -1,7 +1,5 @@
 """Places the objects that the network has drawn in space, and finds the depth, the normals and the lamps of their pixels."""
 
-from __future__ import annotations
-
 import functools
 import math
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Describes each frame of the network as a `Drawing`, and lights it. Outlines, depth and flow are those that it was drawn with."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

@@ -4,8 +4,6 @@ The network's own flow follows from the camera's motion alone. But it also corre
 each frame, which moves their textures, and curbs follow the labels. Ground truth has to include that.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import torch

@@ -59,7 +59,7 @@ class NetworkModel(Model):
             return super().with_backend(backend)
         return Model(self.facts, backend, self.choice, self.path, self.sha256, self._parts)
 
-    def stream(self, inputs: Inputs, options: Options | None = None) -> Generator[Translated, None, None]:
+    def stream(self, inputs: Inputs, options: Options | None = None) -> Generator[Translated]:
         yield from self._frames(inputs, options or Options(), with_canvases=False)
 
     def _start(
@@ -90,7 +90,7 @@ class NetworkModel(Model):
         assert isinstance(self.translator, StreetHdModel)
         return NetworkCanvas(self.translator.network, seed, daylight, weather, for_annotations=for_annotations)
 
-    def _frames(self, inputs: Inputs, options: Options, *, with_canvases: bool) -> Generator[Any, None, None]:
+    def _frames(self, inputs: Inputs, options: Options, *, with_canvases: bool) -> Generator[Any]:
         """Yield `Translated` frames, or `StreetFrame`s."""
         self._check_smoothing(options)
         self._check_look_ahead(inputs, options)

@@ -1,7 +1,5 @@
 """Describes the objects and poles that the network has drawn as the renderer's layers and bodies."""
 
-from __future__ import annotations
-
 import itertools
 import math
 from dataclasses import replace

@@ -74,7 +74,7 @@ class NetworkSession(Session):
             pipeline.each(self._lit, lead=lead),
         ]
 
-    def scenes(self, conditions: Iterator[Arrays], look_ahead_seconds: float, fps: float) -> Generator[Scene, None, None]:
+    def scenes(self, conditions: Iterator[Arrays], look_ahead_seconds: float, fps: float) -> Generator[Scene]:
         """Decide what the frames of a video show, without drawing them."""
         self.set_frame_rate(fps)
         steps = self._started(_frames_in(look_ahead_seconds, fps))

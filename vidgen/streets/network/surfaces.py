@@ -1,7 +1,5 @@
 """What lighting needs to know of the network's background: its materials, and its sky apart from all else."""
 
-from __future__ import annotations
-
 import functools
 
 import cv2

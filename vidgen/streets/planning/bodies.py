@@ -1,7 +1,5 @@
 """Chooses the shape of a vehicle and its size, by the silhouettes that show it best."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

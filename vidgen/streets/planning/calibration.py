@@ -4,8 +4,6 @@ Cars are about equally large. Fitted freely, they show where the ground is, and 
 Source: Hoiem, Efros and Hebert, "Putting Objects in Perspective", CVPR 2006, for height and horizon.
 """
 
-from __future__ import annotations
-
 import statistics
 from collections import deque
 from collections.abc import Sequence

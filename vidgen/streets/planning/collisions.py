@@ -1,7 +1,5 @@
 """Keeps vehicles out of each other. A silhouette tells a direction well and a distance badly, so the distance gives way."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

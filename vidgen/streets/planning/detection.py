@@ -1,7 +1,5 @@
 """Finds the vehicles of one label map at a reduced size: its instances, and the areas that no instance divides."""
 
-from __future__ import annotations
-
 import functools
 import math
 from dataclasses import dataclass

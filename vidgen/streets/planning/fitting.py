@@ -8,8 +8,6 @@ That is linear in t. So the best position is solved for at every heading at once
 Costs are negative log likelihoods.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

@@ -4,8 +4,6 @@ A simulator labels it as a car, which the car ahead may touch. A data set gives 
 knows no hood fills it with specks.
 """
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

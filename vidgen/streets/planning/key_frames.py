@@ -1,7 +1,5 @@
 """Vehicles are fitted only in key frames, and move evenly between them. Without a look-ahead, each frame is a key frame."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import numpy as np

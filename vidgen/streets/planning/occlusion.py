@@ -1,7 +1,5 @@
 """Orders vehicles so that each comes before those that it hides. Distance alone does not: a car may hide a nearer bus's far end."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

@@ -1,7 +1,5 @@
 """What planning hands to drawing. `vidgen.media.geometry.pinhole` explains the coordinates."""
 
-from __future__ import annotations
-
 import functools
 from dataclasses import dataclass
 

@@ -6,8 +6,6 @@
 Without a look-ahead both happen at once, by the same code. Nothing is carried across a cut.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections import deque
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Where the road leads, and where the camera is on it, from the straight parts of its edges and markings."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -4,8 +4,6 @@ Where a silhouette borders on what lies behind it, such a line touches the vehic
 edge of the frame, the vehicle may go on: it has to reach the line, and to end where its cover ends.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import cv2

@@ -4,8 +4,6 @@
 that are seconds apart.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 
 import numpy as np

@@ -9,8 +9,6 @@
 5. A track that has lost its place to a lesser one gets it back.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Collection
 

@@ -4,8 +4,6 @@ The look-ahead tells whether a track is a vehicle or a slip of the labels. A veh
 which is mostly while it is still hidden, and it stays until it is hidden again or the labels leave no room.
 """
 
-from __future__ import annotations
-
 import statistics
 from collections import deque
 from collections.abc import Iterator

@@ -5,8 +5,6 @@
 3. Its positions are solved for together, under a penalty on acceleration. That bridges occlusions too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Checks that footage is what its label maps show, and that it can get another weather."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Sequence
 

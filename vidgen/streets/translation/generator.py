@@ -1,7 +1,5 @@
 """Films the canvases of a street with a vid2vid generator."""
 
-from __future__ import annotations
-
 import functools
 from dataclasses import dataclass, replace
 from typing import Any

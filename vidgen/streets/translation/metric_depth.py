@@ -3,8 +3,6 @@
 Files do not state their encoding. But under the right one the road is flat, and lies below the camera at a plausible height.
 """
 
-from __future__ import annotations
-
 import logging
 import math
 import re
@@ -91,7 +89,7 @@ class _Encoding:
         try:
             meters, is_fraction, units = text.partition("/")
             meters_per_unit = _METERS_PER_UNIT.get(text) or float(meters) / (float(units) if is_fraction else 1)
-        except (ValueError, ZeroDivisionError):
+        except ValueError, ZeroDivisionError:
             meters_per_unit = math.nan
         if not 0 < meters_per_unit < math.inf:
             raise ConfigError(f"`depth_encoding` {text}: expected {_CHOICES}")

@@ -174,7 +174,7 @@ class StreetModel(Model):
             raise TypeError(f"a street session does not support the option {min(unknown)}")
         return self._start(size, Options(light=light, weather=weather, depth_encoding=depth_encoding, **options), fps, look_ahead=0)
 
-    def stream(self, inputs: Inputs, options: Options | None = None) -> Generator[StreetFrame, None, None]:
+    def stream(self, inputs: Inputs, options: Options | None = None) -> Generator[StreetFrame]:
         """Generate the frames one after the other, each with the canvas that it was made of."""
         with closing(self._steps(inputs, options or Options())) as steps:
             for length in steps.part_lengths():

@@ -1,7 +1,5 @@
 """Keeps the plans of a drive, so that it is planned once for all its weathers and seeds."""
 
-from __future__ import annotations
-
 import io
 import tempfile
 import threading

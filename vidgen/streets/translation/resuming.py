@@ -4,8 +4,6 @@ A hidden folder beside the output holds the encoded frames of the finished parts
 after the last one. Its `checkpoint.json` is replaced last, and says which of these files count.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import logging

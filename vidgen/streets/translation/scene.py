@@ -1,7 +1,5 @@
 """What a street model needs of a scene file, which tells the true camera, traffic and depth of some label maps."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any, Protocol
 

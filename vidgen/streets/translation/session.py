@@ -1,7 +1,5 @@
 """The session of a street model: a canvas is painted for each label map, and a vid2vid generator makes the frame of it."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace

@@ -5,8 +5,6 @@ imports nothing: objects are made without their constructors, and only of classe
 one. It is no lasting format: only the code that wrote a snapshot can use it.
 """
 
-from __future__ import annotations
-
 import itertools
 import json
 import sys

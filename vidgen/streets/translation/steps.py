@@ -6,8 +6,6 @@ The video is made in parts. At the end of each, all steps have come to the same 
 Only reading goes on, since planning looks ahead into the next part.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Hashable, Iterator
 from dataclasses import dataclass, replace
 from functools import partial
@@ -138,7 +136,7 @@ class DriveSteps:
             maps = self.session.read_maps({self.session.main_input: main, **dict(zip(further, others, strict=True))})
             yield _Waiting(main.pts, main.duration, RunLengths(maps.labels)), maps
 
-    def _plan(self, start: int, length: int | None) -> Generator[tuple[_Waiting, Plan], None, None]:
+    def _plan(self, start: int, length: int | None) -> Generator[tuple[_Waiting, Plan]]:
         """Yield the plans of a part. The cache also has the planner as the part leaves it, so that planning can go on."""
         canvas = self.session.canvas
         cache, part = self.inputs.plans, (self._plan_key, start)
@@ -167,7 +165,7 @@ class DriveSteps:
         if self._process is not None:
             self.session.canvas.planning.planner = self._process.copy()
 
-    def _paint(self, start: int, plans: Iterator[tuple[_Waiting, Plan]]) -> Generator[StreetFrame, None, None]:
+    def _paint(self, start: int, plans: Iterator[tuple[_Waiting, Plan]]) -> Generator[StreetFrame]:
         """Yield frames whose pixels are still the canvas's. A drive's own are read only now, so they need not wait in memory."""
         canvas, further = self.session.canvas, self.inputs.further
         if FRAMES not in further:

@@ -6,8 +6,6 @@ killed process left behind is removed by the next one that writes there. A job c
 The operations are gathered in `Operations` so that tests can make any single one of them fail.
 """
 
-from __future__ import annotations
-
 import errno
 import itertools
 import json
@@ -450,7 +448,7 @@ def _set_aside(path: Path, aside: Path) -> None:
     """A file also stays in its place, if the file system has hard links, so that it is never missing."""
     try:
         os.link(path, aside, follow_symlinks=False)
-    except (OSError, NotImplementedError):
+    except OSError, NotImplementedError:
         operations.replace(path, aside)
 
 

@@ -1,7 +1,5 @@
 """The files that a job reads, which none of its outputs may replace."""
 
-from __future__ import annotations
-
 import functools
 import os
 from collections.abc import Callable, Iterable, Iterator

@@ -1,7 +1,5 @@
 """Lock files that name their owner; a lock ends with its process, however the process ends."""
 
-from __future__ import annotations
-
 import errno
 import os
 from collections.abc import Iterator

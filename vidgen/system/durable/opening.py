@@ -1,7 +1,5 @@
 """Opening a file for writing, never through a link, and messages for failed writes."""
 
-from __future__ import annotations
-
 import errno
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Places that a job writes to, and checks that nothing of value is lost and no two results share a place."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os
@@ -136,7 +134,7 @@ def _is_own_sidecar(path: Path) -> bool:
         if path.is_symlink() or path.stat().st_size > _MAX_SIDECAR_BYTES:
             return False
         value = json.loads(path.read_bytes())
-    except (OSError, ValueError, RecursionError):
+    except OSError, ValueError, RecursionError:
         return False
     return isinstance(value, dict) and isinstance(value.get("vidgen"), str)
 
@@ -255,7 +253,7 @@ def read_manifest(path: Path) -> dict[str, Fingerprint]:
             return {}
         files = json.loads(path.read_bytes())["files"]
         return {str(name): Fingerprint(int(size), str(digest)) for name, (size, digest) in files.items()}
-    except (OSError, ValueError, TypeError, KeyError, AttributeError, OverflowError, RecursionError):
+    except OSError, ValueError, TypeError, KeyError, AttributeError, OverflowError, RecursionError:
         return {}
 
 

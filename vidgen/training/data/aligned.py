@@ -1,7 +1,5 @@
 """Targets that are moved onto their inputs, in time and in space. Does not import torch."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import cv2

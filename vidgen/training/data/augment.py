@@ -4,8 +4,6 @@ A deformation is a map of source positions for each pixel. Images are interpolat
 reflected.
 """
 
-from __future__ import annotations
-
 from typing import Annotated
 
 import cv2

@@ -1,7 +1,5 @@
 """The flow that the camera predicts from the label maps of training clips."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Sequence as Listed
 

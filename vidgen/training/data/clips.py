@@ -5,8 +5,6 @@ sequence. Sequences are paired by name, their frames by order after natural sort
 one frame, paired by name, or contains the image and its condition side by side. A role may also be a single file.
 """
 
-from __future__ import annotations
-
 import functools
 import itertools
 import threading

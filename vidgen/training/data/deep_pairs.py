@@ -1,7 +1,5 @@
 """Reads paired video with all of its bits and highlights, in the levels that a network takes. Does not import torch."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence as Listed
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Divides paired video into the pairs for training and those for judging it. Does not import torch."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

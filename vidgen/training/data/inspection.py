@@ -1,7 +1,5 @@
 """Inspection of data sets with the same code that reads them for training."""
 
-from __future__ import annotations
-
 import fnmatch
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping

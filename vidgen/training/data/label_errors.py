@@ -4,8 +4,6 @@ The real frames stay as they are, so a model learns to draw a steady street from
 width, so the errors are the same at every working size.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import cv2

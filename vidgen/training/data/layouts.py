@@ -1,7 +1,5 @@
 """Finds the files of public data sets as they are downloaded, and converts them to a folder per role, with equal names."""
 
-from __future__ import annotations
-
 import itertools
 import logging
 import os
@@ -149,7 +147,7 @@ def _link(source: Path, target: Path) -> bool:
     """Try to link a file; False if the system does not support it."""
     try:
         os.symlink(os.path.realpath(source), target)
-    except (OSError, NotImplementedError):
+    except OSError, NotImplementedError:
         return False
     return True
 

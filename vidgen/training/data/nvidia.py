@@ -1,7 +1,5 @@
 """Reads data sets in the folders that NVIDIA's vid2vid and pix2pixHD use. Does not import torch."""
 
-from __future__ import annotations
-
 import logging
 import os
 

@@ -1,7 +1,5 @@
 """Training clips of paired video: small crops of frames at their full size, with the optical flow of the input."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Sequence as Listed
 from dataclasses import replace

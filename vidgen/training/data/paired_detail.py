@@ -4,8 +4,6 @@ Colorizing and relighting add no detail, but depend on what a region shows. In a
 Denoising and upscaling change only detail. Whatever else differs between their pairs is an accident, and must not be learned.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import cv2

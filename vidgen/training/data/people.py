@@ -4,8 +4,6 @@ Source: Wang et al., "Video-to-Video Synthesis", NeurIPS 2018, and the authors' 
 is left out with a probability of 0.05; if faces are removed, heads and faces are moved.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence as Listed
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A contact sheet of a data set."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Other sources of reference flow for training clips: a cache on disk, or flow files."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import logging

@@ -7,8 +7,6 @@
 Flow and occlusion lead into the previous frame, so their numbers begin with 1.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from pathlib import Path
@@ -33,7 +31,7 @@ def options_of(root: Path) -> dict[str, Any] | None:
     """Return the options of the rendered data set in a folder, or None if it holds none."""
     try:
         description = json.loads((root / DESCRIPTION).read_bytes())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
     is_ours = isinstance(description, dict) and description.pop("format", None) == _FORMAT
     return description if is_ours else None

@@ -1,7 +1,5 @@
 """What training needs of the sources that the street renderer supplies. `vidgen.system.plugins` finds them by name."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence as Listed
 from typing import Protocol
 

@@ -5,8 +5,6 @@ rough copy has the faults of a canvas and the content of the clip, which makes t
 Source: Qi et al., "Semi-parametric Image Synthesis", CVPR 2018, train on damaged copies of stills in the same way.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

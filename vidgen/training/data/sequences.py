@@ -3,8 +3,6 @@
 Training and the data check share this code, so they find the same faults. Does not import torch.
 """
 
-from __future__ import annotations
-
 import glob
 import logging
 import math

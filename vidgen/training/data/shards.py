@@ -5,8 +5,6 @@ Shards work with any tar reader, such as webdataset: the files of a sample are a
 index) and results are identical after resuming or with more processes. Files are stored unchanged.
 """
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

@@ -1,7 +1,5 @@
 """The sizes at which models learn from frames of a given size."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 

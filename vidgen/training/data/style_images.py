@@ -3,8 +3,6 @@
 Recoloring a clip together with its style image adds other styles to a uniform data set.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

@@ -1,7 +1,5 @@
 """Places of a data set that are given with `*`, such as `*/sharp` or `*_GT.jpg`. What the `*` stands for pairs the clips."""
 
-from __future__ import annotations
-
 import glob
 import os
 import re

@@ -8,8 +8,6 @@
 Of a long clip, step 1 takes short windows, and adds more of them by bisection.
 """
 
-from __future__ import annotations
-
 import bisect
 import functools
 import itertools

@@ -1,7 +1,5 @@
 """Reads a clip, or a folder that directly holds videos or frames, with the label maps that labeling wrote beside them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """What the files at a place are, judged by a few of them: label maps or photos, the frames of a clip or stills."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator, Sequence
 from pathlib import Path

@@ -3,8 +3,6 @@
 The first misalignment is undone from its frame on, and the rest is checked again. So every correction is verified.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

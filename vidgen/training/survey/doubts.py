@@ -1,7 +1,5 @@
 """What may be wrong with training data, and what follows from it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Literal

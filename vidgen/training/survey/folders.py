@@ -1,7 +1,5 @@
 """Finds the data sets and splits in a folder. `roles` then tells what each of their folders is for."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace

@@ -10,8 +10,6 @@ good or bad by itself. It is summed over several frames, and measured against ch
 Boxes, blobs and widened masks follow no edge, and are sound all the same. So only detailed maps are shifted or refused.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """How a folder is read, and the sentences that tell the user so."""
 
-from __future__ import annotations
-
 import os
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What the names of folders and files suggest. Only their pictures can confirm that two of them belong together."""
 
-from __future__ import annotations
-
 import itertools
 import re
 import string

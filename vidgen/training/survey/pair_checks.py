@@ -1,7 +1,5 @@
 """Checks whether inputs and targets show the same thing at the same place and time, and corrects or refuses those that do not."""
 
-from __future__ import annotations
-
 import functools
 import itertools
 import logging

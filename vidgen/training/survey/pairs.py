@@ -1,7 +1,5 @@
 """Finds the input and the target of paired video. Names propose a pair and its direction, and the pictures decide."""
 
-from __future__ import annotations
-
 import os
 from collections import Counter
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Tells what each folder of one data set is for: real images, label maps, the input of a pair, or clips of their own."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Tells from their pictures whether two clips show the same scene, in whatever colors and sizes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

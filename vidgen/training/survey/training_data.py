@@ -1,7 +1,5 @@
 """The part of some data that training reads, and all facts about it that a plan needs."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The objects of a clip, as triangles: vehicles, people, signs and traffic lights."""
 
-from __future__ import annotations
-
 import functools
 from typing import NamedTuple, Protocol
 

@@ -3,8 +3,6 @@
 The units are those of `vidgen.models.vid2vid.generators.street_hd.catalog`.
 """
 
-from __future__ import annotations
-
 import functools
 import math
 from collections.abc import Iterator, Mapping, Sequence
@@ -219,8 +217,8 @@ class _Moment:
             instances=ids[owners],
             hidden=ids[hidden],
             scenery=np.stack([maps.labels for maps in behind]),
-            disparities=np.stack(list(map(_disparities, shown, behind))),
-            camera=np.stack(list(map(self._camera, self._views[:-1], self._views[1:]))),
+            disparities=np.stack(list(map(_disparities, shown, behind, strict=True))),
+            camera=np.stack(list(map(self._camera, self._views[:-1], self._views[1:], strict=True))),
             lanes=np.stack(list(map(self._lanes, self._views[1:]))),
             objects=np.stack(objects)[:, visible],
         )

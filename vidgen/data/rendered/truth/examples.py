@@ -1,7 +1,5 @@
 """Turns clips and object crops into training examples, with the errors of a segmenter. `street_hd.losses` names the tensors."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 from numpy.random import Generator
@@ -60,7 +58,7 @@ def of_clip(clip: TruthClip, random: Generator, height: int, num_frames: int = 1
     if random.random() < _FIRST_FRAME_SHARE:
         labels[0], camera[0, 2:5] = labels[1], 0
 
-    classes, votes = _CLASSES[labels], list(map(_votes, instances, hidden, objects))
+    classes, votes = _CLASSES[labels], list(map(_votes, instances, hidden, objects, strict=True))
     return {
         "labels": classes[1:].astype(np.int64),
         "labels_before": classes[:-1],

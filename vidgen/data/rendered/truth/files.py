@@ -7,14 +7,12 @@
 Each folder appears whole or not at all, and depends only on the seed and on its own number.
 """
 
-from __future__ import annotations
-
 import io
 import zipfile
 import zlib
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 
@@ -38,8 +36,6 @@ _FIRST_SHOT = 2**20
 _PREFIXES = {TruthClip: "glimpse", ObjectCrop: "portrait"}
 """Of the names of their files."""
 
-Record = TypeVar("Record", TruthClip, ObjectCrop)
-
 
 def complete(root: Path, num_drives: int, seed: int, fixed: Mapping[str, Any], library: Library) -> dict[str, int]:
     """Write the truth that a data set still lacks. Returns the numbers of its clips and object crops.
@@ -59,12 +55,12 @@ def complete(root: Path, num_drives: int, seed: int, fixed: Mapping[str, Any], l
     return {f"{prefix}s": sum(name.startswith(prefix) for name in names) for prefix in _PREFIXES.values()}
 
 
-def list_records(split: Path, kind: type[Record]) -> list[Path]:
+def list_records[Record: (TruthClip, ObjectCrop)](split: Path, kind: type[Record]) -> list[Path]:
     """List the clips or the object crops of a split."""
     return sorted(split.glob(f"[0-9]*/{_PREFIXES[kind]}-*.npz"))
 
 
-def read_record(path: Path, kind: type[Record]) -> Record:
+def read_record[Record: (TruthClip, ObjectCrop)](path: Path, kind: type[Record]) -> Record:
     """Read a clip or an object crop.
 
     Raises:

@@ -13,8 +13,6 @@ that change in every frame. A network that is to see through them must have met 
     the table    lacks a class, or leaves gaps unlabeled, as that of CamVid does
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import cv2

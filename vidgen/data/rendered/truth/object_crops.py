@@ -1,7 +1,5 @@
 """Single objects as `street-hd` draws them: in a crop around their box, with the place on the object that each pixel shows."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from typing import NamedTuple

@@ -4,8 +4,6 @@ A network that has only seen tidy corridors takes every wall for one that runs a
 choice of these, which need not make sense as a town.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator
 

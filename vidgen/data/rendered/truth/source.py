@@ -1,7 +1,5 @@
 """Batches of the renderer's truth, for the stages of training that ask for it. Each depends only on the seed and on the step."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Sequence
 from pathlib import Path

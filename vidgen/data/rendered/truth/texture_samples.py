@@ -1,7 +1,5 @@
 """Flat views of the renderer's houses, trees and ground, in the light of its drives and at the sizes of the catalog."""
 
-from __future__ import annotations
-
 import cv2
 import numpy as np
 

@@ -4,8 +4,6 @@ They change each place too gradually to count as flicker. But they multiply whol
 speed. So the change of the rows has one peak in its spectrum over place and time, which shadows and passing things do not.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from vidgen.evaluation.metrics.cells import windows

@@ -1,7 +1,5 @@
 """What the cells of a frame, or of a shot, can tell about motion."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from vidgen.evaluation.metrics.cells import length

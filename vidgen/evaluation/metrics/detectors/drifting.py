@@ -1,7 +1,5 @@
 """Drift: detail that is lost, or color that is gained, steadily over a shot."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

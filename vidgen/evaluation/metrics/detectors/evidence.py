@@ -1,7 +1,5 @@
 """What a rule reports, and how much of the frame a fault must cover."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Motion that is missing or wrong, against that of a reference or of label maps."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

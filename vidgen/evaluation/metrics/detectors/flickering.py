@@ -1,7 +1,5 @@
 """Flicker: brightness or color that goes back and forth."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

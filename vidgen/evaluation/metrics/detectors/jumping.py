@@ -1,7 +1,5 @@
 """Faults of a single step: dropped frames, things that pop in or out, and jumps of the look."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import cv2

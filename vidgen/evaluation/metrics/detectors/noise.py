@@ -4,8 +4,6 @@ Where the flow fails, a real scene changes as much as noise does. But some part 
 it moves. So noise is measured in the calmest cells of each frame.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from vidgen.evaluation.metrics import nature

@@ -1,7 +1,5 @@
 """Frames that repeat the one before them, and drawings, which may."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from vidgen.evaluation.metrics.changes import REPEAT_LEVELS, Changes, stops

@@ -1,7 +1,5 @@
 """The ends of a video, whose light or color may differ from the rest."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from vidgen.evaluation.metrics.cells import length

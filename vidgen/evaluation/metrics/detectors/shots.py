@@ -1,7 +1,5 @@
 """Where a shot ends: at a cut, at a blank frame, or where frames hardly overlap."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from vidgen.evaluation.metrics.cells import length

@@ -4,8 +4,6 @@ The upper half of the frame then expands like a zoom. The ground is nearer, so i
 A hood, a caption or a followed subject comes no closer at all, and mostly leaves a row of ground in view that does.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

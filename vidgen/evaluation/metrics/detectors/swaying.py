@@ -1,7 +1,5 @@
 """Warping: shapes that wobble like jelly."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from vidgen.evaluation.metrics.cells import WINDOW, averaged, frame_means, frame_medians, length

@@ -1,7 +1,5 @@
 """Texture that does not follow its surface: it sticks to the screen, or it boils."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import numpy as np

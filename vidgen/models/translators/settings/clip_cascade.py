@@ -1,7 +1,5 @@
 """Configuration of single-clip generators. Does not import torch."""
 
-from __future__ import annotations
-
 import math
 from typing import Annotated, Self
 

@@ -1,7 +1,5 @@
 """Configuration of the diffusion pyramid for one clip. Does not import torch."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 from pydantic import Field

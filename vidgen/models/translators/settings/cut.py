@@ -1,7 +1,5 @@
 """Configuration of CUT. Does not import torch."""
 
-from __future__ import annotations
-
 from typing import Annotated, ClassVar, Literal
 
 from pydantic import Field

@@ -1,7 +1,5 @@
 """Configuration of pix2pix. Does not import torch."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Annotated, ClassVar, Literal
 

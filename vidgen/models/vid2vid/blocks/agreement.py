@@ -1,7 +1,5 @@
 """Where the past can be relied on: how well the previous condition, moved along a flow, explains the present one."""
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 from torch.nn import functional as F

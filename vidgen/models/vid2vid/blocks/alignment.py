@@ -1,7 +1,5 @@
 """Flow corrected by the conditions, which show motions that the network never saw in training."""
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 from torch.nn import functional as F

@@ -1,7 +1,5 @@
 """Texture that moves with its surface: pixels of an earlier frame, sampled once along the composed flow of several frames."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

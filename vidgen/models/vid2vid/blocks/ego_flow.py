@@ -16,8 +16,6 @@ sticks to the screen cannot persuade it that the camera stands still.
 Source: learned weights in a least-squares layer: Tang and Tan, "BA-Net: Dense Bundle Adjustment Networks", ICLR 2019.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The learned flow of a generator that reads canvases."""
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F

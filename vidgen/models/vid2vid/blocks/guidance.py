@@ -8,8 +8,6 @@ screen. Given the camera's flow, it starts from the right motion of everything t
 Source: Mallya et al., "World-Consistent Video-to-Video Synthesis", ECCV 2020, guide vid2vid by a reconstruction of the world.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import torch

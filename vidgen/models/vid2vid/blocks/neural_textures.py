@@ -5,8 +5,6 @@ Each kind of surface has a small, repeating texture at each of several scales. O
 Source: Thies, Zollhöfer and Nießner, "Deferred Neural Rendering: Image Synthesis using Neural Textures", SIGGRAPH 2019.
 """
 
-from __future__ import annotations
-
 import torch
 from einops import rearrange
 from torch import Tensor, nn

@@ -5,8 +5,6 @@ nor classes. It compares with the past itself, so an error that builds up over m
 around its place does not.
 """
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F

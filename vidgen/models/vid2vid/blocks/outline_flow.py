@@ -12,8 +12,6 @@ clip only has to teach a few numbers for each class. It works on a grid of one s
 Source: Lucas and Kanade, IJCAI 1981; learned weights and damping: Tang and Tan, "BA-Net", ICLR 2019.
 """
 
-from __future__ import annotations
-
 import math
 from typing import NamedTuple, cast
 

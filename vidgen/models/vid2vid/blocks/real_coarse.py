@@ -6,8 +6,6 @@ and noise. Without these, the fine scale would amplify such faults. The stand-in
 scale can train on small crops.
 """
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 from torch.nn import functional as F

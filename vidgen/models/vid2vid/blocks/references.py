@@ -1,7 +1,5 @@
 """Real training frames stored in a model, which show its surfaces, for videos to start from."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Sequence
 from typing import Any

@@ -8,8 +8,6 @@ Source: Richter et al., "Enhancing Photorealism Enhancement", TPAMI 2022, sectio
 Discriminator", ICLR 2018.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 

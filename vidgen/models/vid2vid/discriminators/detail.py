@@ -7,8 +7,6 @@ Source: Sauer et al., "Projected GANs Converge Faster", NeurIPS 2021; Jolicoeur-
 ICLR 2019.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import torch

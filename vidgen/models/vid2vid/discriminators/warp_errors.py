@@ -11,8 +11,6 @@ Source: Chu et al., "Learning Temporal Coherence via Self-Supervision for GAN-ba
 frames before they judge them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import torch

@@ -11,8 +11,6 @@ Source: Wang et al., "Video-to-Video Synthesis", NeurIPS 2018, equation 9; Yang 
 Techniques", 2020.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import torch

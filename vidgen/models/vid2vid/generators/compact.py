@@ -11,8 +11,6 @@ the pixel is drawn completely. Without this limit, training prefers to draw ever
 the screen.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """A generator that the user has written: any module that maps `FrameInputs` to a `Drawing`."""
 
-from __future__ import annotations
-
 from torch import Tensor, nn
 
 from vidgen.errors import ConfigError

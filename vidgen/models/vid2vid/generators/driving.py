@@ -18,8 +18,6 @@ past lies exactly in place, so such clips are warped along the reference flow (t
 on the learned flow, as they do in use.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

@@ -14,8 +14,6 @@ Source: Wang et al., "Video-to-Video Synthesis", NeurIPS 2018, equation 9; Richt
 TPAMI 2022; Gharbi et al., "Deep Bilateral Learning for Real-Time Image Enhancement", SIGGRAPH 2017.
 """
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections.abc import Iterable

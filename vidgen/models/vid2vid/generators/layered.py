@@ -7,8 +7,6 @@ The compact layers draw single frames, and never see the past, so nearly all of 
 has learned from exact motion, and one short stage adapts them to the clip.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from dataclasses import replace

@@ -14,8 +14,6 @@ only what the small input can show of the drawn frame. So it collects finer deta
 That is back-projection: Irani and Peleg, "Improving Resolution by Image Registration", 1991.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from functools import partial

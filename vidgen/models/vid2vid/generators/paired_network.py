@@ -1,7 +1,5 @@
 """The networks of the generator for paired video, which `paired.py` explains."""
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 Windows are in the pixels of the input. The motion is estimated for the whole frame, and the past is read wherever it leads.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 

@@ -3,8 +3,6 @@
 Source: Wang et al., "Video-to-Video Synthesis", NeurIPS 2018, section 3 and its supplement; layers as in the authors' release.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace

@@ -11,8 +11,6 @@ and the temporal one steady. The network never sees its own results, so patterns
 Source: Chu et al., "Learning Temporal Coherence via Self-Supervision for GAN-based Video Generation", SIGGRAPH 2020.
 """
 
-from __future__ import annotations
-
 import functools
 import math
 from collections.abc import Iterable

@@ -3,8 +3,6 @@
 Source: Wang et al., "Video-to-Video Synthesis", NeurIPS 2018, equation 8, and facts of the authors' release.
 """
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 

@@ -4,8 +4,6 @@ Source: Wang et al., "Video-to-Video Synthesis", NeurIPS 2018, section 3, and fa
 features (`Config.features`) are not in the original.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal

@@ -6,8 +6,6 @@ pixels compares with the canvas: the discriminators say how a frame should look,
 Source: Richter et al., "Enhancing Photorealism Enhancement", TPAMI 2022.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import torch

@@ -1,7 +1,5 @@
 """The game between a sequential generator and the discriminator of warp errors, on the last three frames of a window."""
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor, nn
 

@@ -1,9 +1,7 @@
 """The configuration of vid2vid. `model.generator.kind` chooses the class of its generator's settings. Does not import torch."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
-from typing import Annotated, Any, TypeVar, get_args
+from typing import Annotated, Any, get_args
 
 from pydantic import Discriminator, Tag
 
@@ -24,8 +22,6 @@ from vidgen.models.vid2vid.settings.textured import TexturedSettings
 from vidgen.types import Input, Pretrained
 
 __all__ = ["Config", "Discriminators", "Generator", "LossWeights", "PastCorruption", "Region", "Schedule", "inputs", "pretrained"]
-
-SettingsT = TypeVar("SettingsT", bound=GeneratorSettings)
 
 
 def _tag_of(generator: Any) -> str:
@@ -49,7 +45,7 @@ class Config(BaseConfig):
 
     generator: AnyGenerator = Generator()
 
-    def generator_as(self, kind: type[SettingsT]) -> SettingsT:
+    def generator_as[SettingsT: GeneratorSettings](self, kind: type[SettingsT]) -> SettingsT:
         """Return the generator's settings to a caller that knows their class."""
         assert isinstance(self.generator, kind)
         return self.generator

@@ -1,7 +1,5 @@
 """The sections of vid2vid's configuration that all generators share."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Annotated, Any, ClassVar, Literal, Self
 

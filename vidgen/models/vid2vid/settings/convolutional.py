@@ -1,7 +1,5 @@
 """The settings of the published, the compact and the two canvas generators. Their stored files hold all of these keys."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Annotated, Any, Literal
 

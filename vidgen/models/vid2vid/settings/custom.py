@@ -1,7 +1,5 @@
 """The settings of a generator whose code belongs to the user."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from vidgen.models.translators.settings import Count

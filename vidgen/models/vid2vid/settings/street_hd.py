@@ -1,7 +1,5 @@
 """The settings of the generator of `street-hd`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Annotated, Literal, Self
 

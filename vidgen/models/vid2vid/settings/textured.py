@@ -1,7 +1,5 @@
 """The settings of the generator for paired video that adds fine texture to an upscaled frame."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Annotated, Literal, Self
 

@@ -1,7 +1,5 @@
 """Follows figures from frame to frame, and decides which of them a frame shows, and how."""
 
-from __future__ import annotations
-
 import statistics
 from collections.abc import Iterator
 from dataclasses import dataclass

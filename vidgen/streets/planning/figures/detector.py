@@ -1,7 +1,5 @@
 """Finds the figures of one label map, and estimates the whole extent of those that are partly hidden."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

@@ -5,8 +5,6 @@ the road. A step is as long as the way that it covers, so feet do not slide. Fro
 lost in the error of the car's own speed; the usual pace then stands in.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

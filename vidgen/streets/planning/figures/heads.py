@@ -3,8 +3,6 @@
 Source: Haritaoglu et al., "Hydra: Multiple People Detection and Tracking Using Silhouettes", 1999, count people by their heads.
 """
 
-from __future__ import annotations
-
 import itertools
 import math
 

@@ -1,7 +1,5 @@
 """The kinds of figures, with their usual size and pace."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

@@ -4,8 +4,6 @@ At a constant velocity, a figure's distance 1 / height is linear in time, and so
 to these, with weights that fall with the time from the wanted frame. That smooths, bridges an occlusion, and predicts.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import NamedTuple
 

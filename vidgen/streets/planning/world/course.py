@@ -1,7 +1,5 @@
 """Where the camera's lane leads: along its own way as far as the look-ahead knows it, and then on an arc that follows the curbs."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Curbs: the borders between the road and raised ground, smoothed along their length and over time."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

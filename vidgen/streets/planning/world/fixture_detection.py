@@ -1,7 +1,5 @@
 """The areas of poles, trunks and signs in one label map. Boxes are (left, top, right, bottom), as positions."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

@@ -5,8 +5,6 @@ own labels and those of its neighbors in time put it. The look-ahead settles whe
 Frames whose labels miss it, or a part of it, then change none of these.
 """
 
-from __future__ import annotations
-
 import statistics
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace

@@ -4,8 +4,6 @@ Each column pays for the depth and the slope of the skyline that its plane gives
 cheapest choice is found by Viterbi's algorithm.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """What one label map shows of the things that stand still."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

@@ -4,8 +4,6 @@ They are laid ahead of the camera, a section of its course at a time, and then s
 along its edges. The last one before a junction gets arrows, a stop line and a crossing, and the junction itself nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 

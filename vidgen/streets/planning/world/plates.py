@@ -1,7 +1,5 @@
 """The shapes of signs. Signs on one pole touch in a label map, and are told apart by the necks between them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import cv2

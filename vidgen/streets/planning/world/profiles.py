@@ -5,8 +5,6 @@ must be a likely one, and the same in later frames. Summed over the look-ahead, 
 a plane sweep (Collins, "A Space-Sweep Approach to True Multi-Image Matching", CVPR 1996).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -4,8 +4,6 @@ How often each spot has been sky, and how often foliage, is carried from frame t
 drawn as what it has mostly been, but never far from what its own labels say.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import cv2

@@ -1,7 +1,5 @@
 """The ground is paved in stretches, each in the direction that the road has there, so that paving and wheel tracks run along it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

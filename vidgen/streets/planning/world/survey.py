@@ -4,8 +4,6 @@ label map -> observation -> view, fixtures                as each map arrives
 walls, curbs, course -> stretches, markings -> World      once the look-ahead is full
 """
 
-from __future__ import annotations
-
 import functools
 import itertools
 from collections import deque

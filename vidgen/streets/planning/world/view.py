@@ -1,7 +1,5 @@
 """The camera in the world."""
 
-from __future__ import annotations
-
 import functools
 from dataclasses import dataclass
 

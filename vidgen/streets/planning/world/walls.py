@@ -4,8 +4,6 @@ One ray for each column finds the wall that it shows. Where the labels need one 
 one is built. A wall never moves. If it turns out to stand in the wrong place, it fades out, and its columns are built anew.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """The background branch: it gives each pixel a surface and texture coordinates, and samples that texture."""
 
-from __future__ import annotations
-
 import functools
 import math
 from typing import NamedTuple

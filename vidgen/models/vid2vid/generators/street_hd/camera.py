@@ -11,8 +11,6 @@ and learns that through the last step.
 Source: learned weights in a least-squares layer: Tang and Tan, "BA-Net: Dense Bundle Adjustment Networks", ICLR 2019.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 

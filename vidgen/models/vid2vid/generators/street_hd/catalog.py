@@ -8,8 +8,6 @@ The box of an object is measured on a cylinder around the camera, in radians to 
 is finite even while the object passes the camera, and its shape does not change when the camera turns.
 """
 
-from __future__ import annotations
-
 import itertools
 import math
 from enum import IntEnum

@@ -3,8 +3,6 @@
 They work at half the working size, whatever the size of the frame, so they cannot draw detail. That is left to the textures.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import torch

@@ -1,7 +1,5 @@
 """The foreground branch: it gives each confirmed track a style and a paint, and predicts its object coordinates for `layers`."""
 
-from __future__ import annotations
-
 import math
 from typing import NamedTuple
 

@@ -8,8 +8,6 @@ Source: the last prediction as an input: Zhou et al., "Tracking Objects as Point
 ICCV 2019; their uncertainty: Kendall and Gal, "What Uncertainties Do We Need in Bayesian Deep Learning?", NeurIPS 2017.
 """
 
-from __future__ import annotations
-
 import itertools
 from typing import NamedTuple
 

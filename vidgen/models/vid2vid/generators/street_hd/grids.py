@@ -1,10 +1,7 @@
 """Positions on grids that cover a whole frame, and label maps as shares of classes. `catalog` explains the units."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Callable, Sequence
-from typing import ParamSpec
 
 import numpy as np
 import torch
@@ -20,10 +17,8 @@ from vidgen.models.vid2vid.generators.street_hd.catalog import CELL_PX, FOCAL_LE
 _ROW_MULTIPLE = 32
 """The geometry network halves its cells three times."""
 
-Arguments = ParamSpec("Arguments")
 
-
-def constant(make: Callable[Arguments, Tensor]) -> Callable[Arguments, Tensor]:
+def constant[**Arguments](make: Callable[Arguments, Tensor]) -> Callable[Arguments, Tensor]:
     """Keep the tensors that a function makes, which nobody may change. A frame would otherwise make a hundred of them anew."""
 
     @functools.lru_cache(maxsize=64)

@@ -4,8 +4,6 @@ The ground is a plane, so a few numbers place all of it: how far the car has com
 move with the camera, and the course is slowly corrected toward the network's prediction. Textures and markings follow that course.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import torch

@@ -1,7 +1,5 @@
 """Lets instance maps decide how many vehicles and people there are: all cells of an instance cast one vote for `tracks`."""
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 

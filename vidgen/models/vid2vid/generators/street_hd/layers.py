@@ -4,8 +4,6 @@ Objects cover little of a frame, so they are drawn in blocks of pixels, and only
 nearest few objects.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import torch

@@ -23,8 +23,6 @@ The truth of N object crops, whose maps have four pixels along each cell of a cr
     object_style, pose, paint, gait: see `objects_of`
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import torch

@@ -9,8 +9,6 @@ clips        the shading and the occlusion mask, also against the image and temp
 mask         sequences: the occlusion mask, against what it would have drawn from label maps without errors
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import nullcontext
 from dataclasses import replace

@@ -9,8 +9,6 @@
 networks work at a fixed low resolution, and only the lookups at the size of the frame.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

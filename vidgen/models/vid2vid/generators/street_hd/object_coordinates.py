@@ -6,8 +6,6 @@ the phase of its steps, and in some models its outline.
 Source: Wang et al., "Normalized Object Coordinate Space for Category-Level 6D Object Pose and Size Estimation", CVPR 2019.
 """
 
-from __future__ import annotations
-
 import itertools
 import math
 from typing import NamedTuple

@@ -4,8 +4,6 @@ The share of a surface within a window grows evenly while the window crosses a s
 outline to a fraction of a cell, and ragged labels average out. All maps here have half the working size.
 """
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 from torch.nn import functional as F

@@ -4,8 +4,6 @@ A *brush* [N,P,7] has a row for each stroke: the x and the y of a point in share
 the track that is meant. If that is -1, the vehicle at the point is meant.
 """
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 from torch.nn import functional as F

@@ -3,10 +3,8 @@
 Nothing here depends on a picture, so it can run some frames ahead of the drawing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import torch
 from torch import Tensor
@@ -22,7 +20,6 @@ from vidgen.models.vid2vid.generators.street_hd.tracks import Tracks
 from vidgen.models.vid2vid.generators.street_hd.walls import Walls
 
 Memory = Mapping[str, Tensor]
-State = TypeVar("State", Walls, Road, Camera)
 
 _CUT_MISMATCH = 0.2
 """If the aligned label maps differ in more than this share of the frame, a new shot begins."""
@@ -217,6 +214,6 @@ def _road_of(memory: Memory) -> Road:
     return Road._make([*(number[:, 0] for number in numbers), lines])
 
 
-def _either(is_first: Tensor, first: State, other: State) -> State:
+def _either[State: (Walls, Road, Camera)](is_first: Tensor, first: State, other: State) -> State:
     """Choose one of two states for each video."""
     return type(first)(*(torch.where(grids.per_video(is_first, one), one, two) for one, two in zip(first, other, strict=True)))

@@ -8,8 +8,6 @@ ragged one.
 Source: the forces: Thirion, "Image Matching as a Diffusion Process: An Analogy with Maxwell's Demons", 1998.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import torch

@@ -1,7 +1,5 @@
 """Takes `street-hd` through a video in steps, so that the choice of its objects can read ahead."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple

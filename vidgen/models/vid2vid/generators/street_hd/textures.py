@@ -6,8 +6,6 @@ and down separately, and each pixel reads the copy whose texels are about as lar
 Source: Thies et al., "Deferred Neural Rendering", SIGGRAPH 2019; Williams, "Pyramidal Parametrics", SIGGRAPH 1983.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple

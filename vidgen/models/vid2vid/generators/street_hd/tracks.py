@@ -7,8 +7,6 @@ labels of an object. An instance casts one vote, and gets a track of its own. `t
 Source: Bewley et al., "Simple Online and Realtime Tracking", ICIP 2016.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 

@@ -7,8 +7,6 @@ wall is then divided into lots, and each lot is drawn as one plane, so that its 
 The columns reach beyond the frame, so a house stays whole while it leaves.
 """
 
-from __future__ import annotations
-
 import math
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The blend with the previous frame, as two kernels: one packs that frame into words, and one warps, clamps and blends it."""
 
-from __future__ import annotations
-
 import numpy as np
 import torch
 from torch import Tensor

@@ -3,8 +3,6 @@
 About half of all objects are plates, and they have the same coordinates in every pose.
 """
 
-from __future__ import annotations
-
 import torch
 from torch import Tensor
 

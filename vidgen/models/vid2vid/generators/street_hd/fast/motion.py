@@ -1,7 +1,5 @@
 """The normal equations of the camera's motion, as one kernel."""
 
-from __future__ import annotations
-
 import numpy as np
 import torch
 from torch import Tensor

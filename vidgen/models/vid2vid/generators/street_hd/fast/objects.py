@@ -1,7 +1,5 @@
 """The foreground, as one kernel."""
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The background, as two kernels: one chooses its surfaces, and one looks them up."""
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The shading of the background, as one kernel. It reads the small maps of light without enlarging them."""
 
-from __future__ import annotations
-
 import numpy as np
 import torch
 from torch import Tensor

@@ -1,7 +1,5 @@
 """Mipmaps with one word of four bytes for each texel, and how a kernel reads them. They take a third of the memory of floats."""
 
-from __future__ import annotations
-
 import itertools
 from typing import NamedTuple
 

@@ -94,12 +94,13 @@ def test_a_name_with_a_null_byte_is_an_input_error():
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="needs another user to lose the right to read")
-def test_a_file_one_may_not_read_is_an_input_error_with_the_systems_reason(tmp_path):
+@pytest.mark.parametrize("locked", ["secret.png", "."])
+def test_a_file_one_may_not_read_is_an_input_error_with_the_systems_reason(tmp_path, locked):
     secret = tmp_path / "secret.png"
     secret.write_bytes(b"x")
-    secret.chmod(0)
     for folder in (tmp_path, *tmp_path.parents[:2]):
         folder.chmod(0o755)
+    (tmp_path / locked).chmod(0o700)
     child = os.fork()
     if child == 0:
         os.setuid(65534)

@@ -45,6 +45,12 @@ def comparable(name: str) -> str:
 def missing(path: Path) -> InputError:
     """The error for a missing path, with similar names in the same folder as a hint."""
     folder = path.parent
+    try:
+        path.stat()
+    except PermissionError as error:  # `Path.exists` is also false behind a folder that may not be entered
+        return unreadable(path, error)
+    except OSError, ValueError:
+        pass
     if path.is_symlink():
         target = path.parent / os.readlink(path)
         why = "which leads nowhere" if os.path.lexists(target) else "which does not exist"

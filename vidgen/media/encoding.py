@@ -135,7 +135,7 @@ def encoding_of(
         else:
             encoding = _png_encoding(color, has_alpha) if is_anamorphic else _lossless_encoding(suffix, color, has_alpha)
     elif suffix == ".webm":
-        encoding = Encoding("libvpx-vp9", "yuva420p" if has_alpha else "yuv420p", {"b:v": "0", "row-mt": "1", **_VP9[quality]})
+        encoding = Encoding("libvpx-vp9", "yuva420p" if has_alpha else "yuv420p", {"row-mt": "1", **_VP9[quality]})
     elif suffix == ".mov" and not needs_mpeg and (has_alpha or (color.bits > 8 and color.chroma == "444")):
         encoding = Encoding("prores_ks", "yuva444p10le" if has_alpha else "yuv444p10le", {"profile": "4444"})
     elif suffix == ".mov" and not needs_mpeg and color.chroma == "422":

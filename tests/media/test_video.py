@@ -144,7 +144,7 @@ def test_a_clip_whose_size_changes_is_refused_at_that_frame(tmp_path):
             container.mux(stream.encode(frame))
         container.mux(stream.encode(None))
         other = av.CodecContext.create("libvpx-vp9", "w")
-        other.cctx.width, other.cctx.height, other.cctx.pix_fmt, other.time_base = 32, 32, "yuv420p", Fraction(1, 25)
+        other.width, other.height, other.pix_fmt, other.time_base = 32, 32, "yuv420p", Fraction(1, 25)
         frame = media_clips.video_frame(media_clips.smooth_frames(1, 32, 32)[0], "yuv420p")
         frame.pts, frame.time_base = 3, Fraction(1, 25)
         for packet in [*other.encode(frame), *other.encode(None)]:

@@ -65,10 +65,10 @@ def test_frames_of_another_aspect_are_cropped_or_stretched(tmp_path: Path):
     assert seen == [[1, 2], [0, 1, 2, 3]]
 
 
-def test_the_step_in_the_upgrade_guide_numbers_the_ids_that_occur(tmp_path: Path):
+def test_the_step_in_the_changelog_numbers_the_ids_that_occur(tmp_path: Path):
     write(tmp_path, stripes(0, 40, 90, 90))
-    guide = (Path(__file__).parents[2] / "docs/upgrading.md").read_text(encoding="utf-8")
-    assert 'nn.ClipDataset(root, label_table="discover")' in guide
+    guide = (Path(__file__).parents[2] / "CHANGELOG.md").read_text(encoding="utf-8")
+    assert 'pass `label_table="discover"`' in guide
     earlier = clips(tmp_path, label_table="discover")
     assert (clips(tmp_path).num_labels, earlier.num_labels) == (91, 3)
     assert earlier[0]["labels"][0, 0, ::8].tolist() == [0, 1, 2, 2]

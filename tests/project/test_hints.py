@@ -244,7 +244,7 @@ def parameters_of(thing: Any) -> set[str]:
     methods = [
         method
         for _, method in inspect.getmembers(thing, inspect.isroutine)
-        if inspect.getmodule(method) is inspect.getmodule(thing)
+        if callable(method) and inspect.getmodule(method) is inspect.getmodule(thing)
     ]
     names = {name for each in (thing, *methods) for name in inspect.signature(each).parameters}
     return names.union(*(kind.options() for kind in tasks_in({thing.__module__})))  # which it takes as **options

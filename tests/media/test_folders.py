@@ -14,6 +14,7 @@ from vidgen.app.jobs.companions import Companion
 from vidgen.app.jobs.several import find_sources
 from vidgen.errors import InputError
 from vidgen.media import images
+from vidgen.media.animations import encode_animation
 from vidgen.media.frames import list_sources, open_source
 
 
@@ -27,9 +28,7 @@ def write(names: str, folder: str = "footage") -> None:
     frames = smooth_frames(2, 16, 16)
     for path in (Path(folder, name) for name in names.split()):
         path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_bytes(
-            images.encode_animation(frames, [1, 1], ".webp") if path.suffix == ".webp" else images.encode_png(frames[0])
-        )
+        path.write_bytes(encode_animation(frames, [1, 1], ".webp") if path.suffix == ".webp" else images.encode_png(frames[0]))
 
 
 def found(where: str = "footage") -> str:

@@ -13,6 +13,7 @@ from tests import media_clips
 from tests.folder_layouts import STILLS
 from vidgen.errors import InputError, OutputError
 from vidgen.media import color, frames, images
+from vidgen.media.animations import encode_animation
 from vidgen.media.labels import LabelTable
 from vidgen.system import durable
 
@@ -473,7 +474,7 @@ def test_equal_transparent_frames_keep_their_opacity(suffix, tmp_path):
     layers = [np.dstack([picture, np.full(picture.shape[:2], 120, np.uint8)]) for picture in media_clips.smooth_frames(2)]
     originals = [layers[0], layers[0], layers[1]]
     path = tmp_path / f"a{suffix}"
-    path.write_bytes(images.encode_animation(originals, [0.1] * 3, suffix))
+    path.write_bytes(encode_animation(originals, [0.1] * 3, suffix))
     back = list(images.read_animation(path))
     for original, picture in zip(originals, back, strict=True):
         assert media_clips.psnr(color.over_white(original[..., :3], original[..., 3]), picture.shown()) > 30

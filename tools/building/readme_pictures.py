@@ -21,7 +21,7 @@ from PIL import Image
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from tests import chromium
-from vidgen.media import images
+from vidgen.media.animations import encode_animation
 from vidgen.media.frames import open_source
 from vidgen.media.imaging.conditions import resize_image
 from vidgen.media.imaging.panels import grid
@@ -39,7 +39,7 @@ def save_animation(frames: Sequence[np.ndarray], fps: float, width: int, picture
     """Write frames as an animated WebP file of a given width."""
     height = round(width * frames[0].shape[0] / frames[0].shape[1])
     small = [resize_image(frame, (height, width)) for frame in frames]
-    durable.write_bytes(picture, images.encode_animation(small, [1 / fps] * len(small), ".webp", "draft", all_key_frames=True))
+    durable.write_bytes(picture, encode_animation(small, [1 / fps] * len(small), ".webp", "draft", all_key_frames=True))
 
 
 def street(folder: Path, picture: Path) -> None:

@@ -24,6 +24,7 @@ from tests import chromium
 from vidgen.app.pages.server import Server
 from vidgen.app.studio.app import create_app
 from vidgen.media import images
+from vidgen.media.animations import encode_animation
 from vidgen.media.imaging.conditions import resize_image
 from vidgen.system import durable
 
@@ -186,7 +187,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
             tour(recorder)
         else:
             perform(recorder, options.clip / "drive.mp4" if options.clip.is_dir() else options.clip, options.at, options.to)
-    durable.write_bytes(options.out, images.encode_animation(recorder.frames, recorder.seconds, ".webp"))
+    durable.write_bytes(options.out, encode_animation(recorder.frames, recorder.seconds, ".webp"))
     print(f"{options.out}: {len(recorder.frames)} images, {options.out.stat().st_size / 2**20:.2f} MiB")
 
 

@@ -4,7 +4,6 @@ Most files give only numbers. Which end of them is near is told from the sky and
 """
 
 import os
-import zlib
 from collections.abc import Callable, Iterator, Sequence
 from fractions import Fraction
 from pathlib import Path
@@ -62,8 +61,7 @@ def is_own_disparity(file: Path) -> bool:
 
 def _png_with(chunk: bytes, pixels: np.ndarray) -> bytes:
     content = cv2.imencode(".png", pixels)[1].tobytes()
-    framed = (len(chunk) - len(b"tEXt")).to_bytes(4) + chunk + zlib.crc32(chunk).to_bytes(4)
-    return content[:_PNG_HEADER_BYTES] + framed + content[_PNG_HEADER_BYTES:]
+    return content[:_PNG_HEADER_BYTES] + images.png_chunk(chunk) + content[_PNG_HEADER_BYTES:]
 
 
 def is_own_kitti(file: Path) -> bool:

@@ -1,14 +1,13 @@
 """Single images and label maps, read and written exactly."""
 
 import io
-import itertools
 import logging
 import math
 import re
 import struct
 import warnings
 import zlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
@@ -67,7 +66,6 @@ _UNKEPT_DETAILS = {ExifTags.Base.MakerNote, ExifTags.IFD.Interop, ExifTags.Base.
 _MAX_ANIMATION_FRAMES = 100_000
 _UNTIMED_MILLISECONDS = 100
 """Milliseconds for which browsers show an animation frame without a stated duration."""
-_WEBP_QUALITIES: dict[str, dict[str, int]] = {"draft": {"quality": 60}, "good": {"quality": 90}, "lossless": {"lossless": True}}
 _TIFF_BITS, _TIFF_PHOTOMETRIC = 258, 262
 _FEW_LEVELS = 32
 _TIFF_MIN_IS_WHITE = 0
@@ -257,7 +255,9 @@ def _read_exif(path: Path) -> Image.Exif:
         if image.format == "PNG" and "exif" not in image.info:  # Pillow would decode it, to look behind its pixels
             return Image.Exif()
         exif = image.getexif()
-        exif.get_ifd(ExifTags.IFD.Exif)  # that of a TIFF is read from the open file
+        for tag in (*_CREDITS, *_CAMERA_TAGS):  # those of a TIFF are read on first use, from the open file
+            exif.get(tag)
+        exif.get_ifd(ExifTags.IFD.Exif)
         return exif
 
 
@@ -610,11 +610,11 @@ def encode_png(
         buffer = io.BytesIO()
         Image.fromarray(np.ascontiguousarray(pixels)).save(buffer, "PNG", compress_level=level)
         content = buffer.getvalue()
-    chunks = b"" if color.is_srgb else b"".join(map(_framed, _color_chunks(color)))
+    chunks = b"" if color.is_srgb else b"".join(map(png_chunk, _color_chunks(color)))
     if aspect != 1:  # see `read_pixel_aspect`
-        chunks += _framed(b"pHYs" + struct.pack(">IIx", aspect.numerator, aspect.denominator))
+        chunks += png_chunk(b"pHYs" + struct.pack(">IIx", aspect.numerator, aspect.denominator))
     if exif:
-        chunks += _framed(b"eXIf" + exif.tobytes().removeprefix(b"Exif\0\0"))
+        chunks += png_chunk(b"eXIf" + exif.tobytes().removeprefix(b"Exif\0\0"))
     return content[:_PNG_HEADER_BYTES] + chunks + content[_PNG_HEADER_BYTES:]
 
 
@@ -630,7 +630,8 @@ def _color_chunks(color: Color) -> Iterator[bytes]:
     yield b"iCCPprofile\0\0" + zlib.compress(profile)
 
 
-def _framed(chunk: bytes) -> bytes:
+def png_chunk(chunk: bytes) -> bytes:
+    """The name and the data of a chunk, between its length and its checksum."""
     return (len(chunk) - 4).to_bytes(4, "big") + chunk + zlib.crc32(chunk).to_bytes(4, "big")
 
 
@@ -693,65 +694,6 @@ def write_png(path: Path, pixels: np.ndarray) -> None:
         OutputError: the disk is full or read-only.
     """
     durable.write_bytes(path, encode_png(pixels))
-
-
-def encode_animation(
-    frames: Sequence[np.ndarray], seconds: Sequence[float], suffix: str, quality: str = "good", *, all_key_frames: bool = False
-) -> bytes:
-    """File content of an endlessly looping animation: .webp, or .apng, which is exact.
-
-    Args:
-        frames: uint8 [H,W,3] or [H,W,4], of one size.
-        seconds: how long each is shown.
-        quality: of a .webp: draft, good or lossless.
-        all_key_frames: store each frame of a .webp whole. Otherwise, stale blocks remain where frames change only slightly.
-    """
-    first, *rest = (Image.fromarray(np.ascontiguousarray(frame)) for frame in frames)
-    milliseconds = [max(1, round(1000 * value)) for value in seconds]
-    kind = "WEBP" if suffix == ".webp" else "PNG"
-    options: dict[str, Any] = {**_WEBP_QUALITIES[quality], "method": 4} if kind == "WEBP" else {"default_image": False}
-    if all_key_frames or any(np.array_equal(one, other) for one, other in itertools.pairwise(frames)):
-        # Encoders merge equal images, which would change the number of frames.
-        if kind == "WEBP":
-            return _webp_of_whole_images([first, *rest], milliseconds, options)
-        # Neighbors with different disposal are not merged; it is invisible, since each covers the whole image.
-        options["disposal"] = [index % 2 for index in range(len(frames))]
-    buffer = io.BytesIO()
-    first.save(buffer, kind, save_all=True, append_images=rest, duration=milliseconds, loop=0, **options)
-    return buffer.getvalue()
-
-
-def _webp_of_whole_images(images: Sequence[Image.Image], milliseconds: Sequence[int], options: dict[str, Any]) -> bytes:
-    """An endless animation in which every image is stored whole.
-
-    Source: RFC 9649, section 2.7 (chunks VP8X, ANIM and ANMF).
-    """
-    width, height = images[0].size
-    size = (width - 1).to_bytes(3, "little") + (height - 1).to_bytes(3, "little")
-    parts = []
-    for image, duration in zip(images, milliseconds, strict=True):
-        still = io.BytesIO()
-        image.save(still, "WEBP", **options)
-        content = b"".join(
-            _chunk(name, data) for name, data in _webp_chunks(still.getvalue()) if name in (b"ALPH", b"VP8 ", b"VP8L")
-        )
-        # At the upper left corner, not blended with the previous image (bit 1), which is not disposed of (bit 0).
-        parts.append(_chunk(b"ANMF", bytes(6) + size + min(duration, 0xFFFFFF).to_bytes(3, "little") + b"\x02" + content))
-    flags = 0x02 | (0x10 if any(image.mode == "RGBA" for image in images) else 0)
-    header = _chunk(b"VP8X", bytes([flags, 0, 0, 0]) + size) + _chunk(b"ANIM", bytes(6))
-    return _chunk(b"RIFF", b"WEBP" + header + b"".join(parts))
-
-
-def _chunk(name: bytes, data: bytes) -> bytes:
-    return name + len(data).to_bytes(4, "little") + data + b"\0" * (len(data) % 2)
-
-
-def _webp_chunks(content: bytes) -> Iterator[tuple[bytes, bytes]]:
-    position = 12
-    while position + 8 <= len(content):
-        length = int.from_bytes(content[position + 4 : position + 8], "little")
-        yield content[position : position + 4], content[position + 8 : position + 8 + length]
-        position += 8 + length + length % 2
 
 
 @contextmanager

@@ -15,6 +15,7 @@ import numpy as np
 
 from vidgen.errors import InputError
 from vidgen.media import encoding, film, images, paths, tracks
+from vidgen.media.animations import encode_animation
 from vidgen.media.color import SRGB, Color
 from vidgen.media.decoding import FrameKind
 from vidgen.media.delays import GIF_TICK, MAX_FRAME_RATE, MILLISECOND, Delays
@@ -249,7 +250,7 @@ def _animation(path: Path, name: str, frame_rate: Fraction, quality: Quality) ->
     yield Delays(name, MILLISECOND, lambda pixels, _, delay: shown.append((pixels, float(delay * MILLISECOND))))
     if shown:
         frames, seconds = zip(*shown, strict=True)
-        durable.operations.write(path, images.encode_animation(frames, seconds, suffix, quality))
+        durable.operations.write(path, encode_animation(frames, seconds, suffix, quality))
 
 
 def output_place(path: str | Path, *, kind: FrameKind = "pictures", single: bool = False) -> durable.Output:

@@ -16,6 +16,7 @@ from tests.chromium import until
 from tests.media_clips import smooth_frames, write_clip
 from vidgen.app.studio.jobs import Jobs
 from vidgen.media import images
+from vidgen.media.animations import encode_animation
 
 
 def begin_upload(address: str, num_bytes: int) -> closing[http.client.HTTPConnection]:
@@ -43,7 +44,7 @@ def test_a_dropped_folder_gives_its_videos_without_their_side_files(tmp_path: Pa
     clip, still = write_clip(tmp_path / "clip.mkv", frames), images.encode_png(frames[0])
     files = {"out/a_1.mkv": clip, "out/a_1.png": still, "out/a_1.labels.mkv": clip, "out/thumbs/b_1.png": still}
     with serving(tmp_path / "projects") as address:
-        project = dropped(Client(address), files | {"out/b_1.webp": images.encode_animation(frames, [1, 1], ".webp")})
+        project = dropped(Client(address), files | {"out/b_1.webp": encode_animation(frames, [1, 1], ".webp")})
     assert project["videos"] == ["a_1.mkv", "b_1.webp"]
 
 

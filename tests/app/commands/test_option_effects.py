@@ -12,6 +12,7 @@ from contextlib import suppress
 from typing import NamedTuple
 
 import click
+import numpy as np
 import pytest
 from torch import nn
 
@@ -42,7 +43,8 @@ LINES = [
     "edit-image tiny.png changed.png -o out.png",
     "harmonize changed.png --image tiny.png -o out.png",
     "paint changed.png --image tiny.png -o out.png",
-    *(f"condition drive.mp4 --to {kind} -o out.mp4" for kind in ("edges", "edge-map", "lines", "distance", "densepose")),
+    *(f"condition drive.mp4 --to {kind} -o out.mp4" for kind in ("edges", "edge-map", "lines", "distance")),
+    "condition iuv.mkv --to densepose -o out.mp4",
     *(f"condition drive.mp4 --to {kind} --points poses -o out.mp4" for kind in ("pose", "body")),
     "translate runs/street labels.mkv --end 3f --backend torch -o out.mp4",
     "translate street segmentation.mkv --work-size input --backend torch -o out.mp4",
@@ -225,6 +227,8 @@ def run(line, workshop, tmp_path, monkeypatch, capsys):  # noqa: F811
     """Run a line in the workshop, and remove what it wrote."""
     home = shutil.copytree(workshop, tmp_path / "home")
     write_clip(home / "fall.mp4", [frame[:32, 16:56].copy() for frame in waterfall(8)], codec_options={"crf": "8"})
+    parts = np.broadcast_to(np.arange(48, dtype=np.uint8)[:, None] % 25, (32, 48, 3))  # all of DensePose's, with the face
+    write_clip(home / "iuv.mkv", [parts.copy()] * 8, codec="ffv1", pixel_format="bgr0")
     write_png(home / "tiny.png", picture := texture(36, 40))
     picture[8:20, 8:20] = 200, 40, 40
     write_png(home / "changed.png", picture)

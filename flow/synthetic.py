@@ -404,7 +404,7 @@ def _draw_cells(random: np.random.Generator) -> Texture:
     seeds = np.full((_PROCEDURAL_SIDE, _PROCEDURAL_SIDE), 255, np.uint8)
     x, y = random.integers(0, _PROCEDURAL_SIDE, (2, num_cells))
     seeds[y, x] = 0
-    _, nearest = cv2.distanceTransformWithLabels(seeds, cv2.DIST_L2, 5, labelType=cv2.DIST_LABEL_PIXEL)
+    nearest: np.ndarray = cv2.distanceTransformWithLabels(seeds, cv2.DIST_L2, 5, labelType=cv2.DIST_LABEL_PIXEL)[1]
     palette = random.random((int(random.integers(3, 20)), 3), np.float32)
     return palette[random.integers(0, len(palette), num_cells + 1)][nearest]
 

@@ -69,7 +69,7 @@ def clip_variation(
     for frame in range(num_frames):
         detail = np.rint(copy_matches(sharp, synthesis.places[:, frame].numpy(), size, scale))
         volume = to_tensor(detail)[:, None]
-        broad = patches.resize(volume, (1, *synthesis.volume.shape[2:]))
+        broad = patches.resize(volume, (1, synthesis.volume.shape[2], synthesis.volume.shape[3]))
         corrected = volume + patches.resize(synthesis.volume[:, frame : frame + 1] - broad, (1, *size))
         yield to_pixels(corrected[:, 0])
 
@@ -109,7 +109,7 @@ def at_side(size: Size, side: int) -> Size:
 def _synthesis(clip: Sequence[np.ndarray], target: patches.Size, *, loop: bool, noise: float, vary: Vary, seed: int) -> Synthesis:
     """Synthesize a volume of size `target` from patches of a clip, at the size for matching."""
     example = to_tensor(np.stack(clip)).transpose(0, 1)
-    own = (len(clip), *clip[0].shape[:2])
+    own = (len(clip), clip[0].shape[0], clip[0].shape[1])
     example_sizes = pyramid_sizes(own, vary)
     ratios = [new / old for new, old in zip(target, own, strict=True)]
     sizes = [

@@ -3,6 +3,7 @@
 import io
 import logging
 import struct
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from fractions import Fraction
@@ -314,7 +315,7 @@ def of_light(light: np.ndarray, name: str, *, is_premultiplied: bool = True) -> 
     light = np.ascontiguousarray(light, np.float32)
     if not cv2.checkRange(light)[0]:
         log_once(logging.WARNING, f"{name}: has pixels that are NaN or infinite; they are read as 0, or as the brightest value")
-        planes = cv2.split(light)
+        planes: Sequence[np.ndarray] = cv2.split(light)
         light = cv2.merge([np.nan_to_num(each, posinf=each.max(initial=1, where=np.isfinite(each)), neginf=0) for each in planes])
     colors, alpha = light[..., :3], light[..., 3:]
     if not alpha.size:

@@ -207,7 +207,7 @@ def _lossless_encoding(suffix: str, color: Color, has_alpha: bool) -> Encoding:
 def encode_planes(frames: Iterable[np.ndarray], options: dict[str, str]) -> bytes:
     """Frames of one size, uint8 [3,H,W], as raw H.264 in 4:4:4, which allows odd sides. Uses one thread, so that bytes repeat."""
     encoder = av.VideoCodecContext.create("libx264", "w")
-    encoder.pix_fmt, encoder.thread_count, encoder.options = "yuv444p", 1, options
+    encoder.pix_fmt, encoder.thread_count, encoder.options = "yuv444p", 1, dict(options)
     packets = []
     for time, planes in enumerate(frames):
         if not time:

@@ -203,7 +203,7 @@ def _from_canvas(frame: PointFrame, size: tuple[int, int]) -> PointFrame:
 
 def openpose_json(frame: PointFrame) -> dict[str, Any]:
     """The people of a frame in OpenPose's format, which `read_points` reads; absent parts are empty lists."""
-    people = []
+    people: list[dict[str, list[float]]] = []
     for person in frame.people:
         parts = {key: getattr(person, attribute) for key, (attribute, _) in _KEYS.items()}
         people.append({key: points.ravel().tolist() if points.any() else [] for key, points in parts.items()})

@@ -111,8 +111,9 @@ class VideoMetric(_Sums):
         # As a source, the clip gives the same motion, and no network is loaded to compare textures.
         needs = METRICS[base_of(self.name)].needs if base_of(self.name) in METRICS else frozenset()
         role = "target" if needs & {"target", "real"} else "source"
+        options: dict[str, Any] = {**self._options, role: target}
         with torch.autocast("cpu", enabled=False):
-            scores = evaluate(clip, **(self._options | {role: target})).all_scores()
+            scores = evaluate(clip, **options).all_scores()
         score = scores.get(self.name) or scores.get(f"{self.name}@1")
         if score is None:
             raise ConfigError(f"no score is called {self.name!r}; choose one of {', '.join(scores)}")

@@ -87,7 +87,7 @@ def gradient(values: np.ndarray) -> np.ndarray:
 
 def sampled(values: np.ndarray, places: np.ndarray, border: int = cv2.BORDER_REFLECT) -> np.ndarray:
     """The values at places (x, y), float32 [h,w,2]. BORDER_REFLECT_101 would hang on a side of one pixel."""
-    return cv2.remap(values, places, None, cv2.INTER_LINEAR, borderMode=border)  # type: ignore[call-overload]
+    return cv2.remap(values, places, None, cv2.INTER_LINEAR, borderMode=border)
 
 
 def doubled(image: np.ndarray) -> np.ndarray:

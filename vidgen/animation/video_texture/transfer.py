@@ -153,7 +153,8 @@ def _shades(colors: np.ndarray) -> np.ndarray:
 
 
 def _apply_map(image: np.ndarray, table: np.ndarray) -> np.ndarray:
-    return table[cv2.cvtColor(image, cv2.COLOR_RGB2GRAY)]
+    gray: np.ndarray = cv2.cvtColor(image, cv2.COLOR_RGB2GRAY)
+    return table[gray]
 
 
 def _kept_share(missing: np.ndarray, frames: np.ndarray, cell_pixels: int) -> np.ndarray:

@@ -312,7 +312,7 @@ class Train(Task):
 
         device = str(choose_device(self.device))
         names: dict[str, Literal["float32", "bfloat16"]] = {"fp32": "float32", "bf16": "bfloat16"}
-        of_scenes = {} if self.video else {"motion_scale": self.motion_scale, "max_noise": self.max_noise}
+        of_scenes: dict[str, Any] = {} if self.video else {"motion_scale": self.motion_scale, "max_noise": self.max_noise}
         config = TrainConfig(
             num_steps=self.steps,
             height=self.height,
@@ -320,7 +320,7 @@ class Train(Task):
             batch_size=self.batch_size,
             learning_rate=self.learning_rate,
             precision=names[self.precision],
-            **(of_scenes | settings),
+            **{**of_scenes, **settings},
         )
         pairs = {} if self.measure is None else read_pairs(self.measure)
 

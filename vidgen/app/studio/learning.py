@@ -55,7 +55,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         """What is translated into what, with the `reasons` and `doubts` of the plan, or the `problem` that prevents a training."""
         project = studio.projects.get(name)
         change = Change.of(project)
-        described = {**change.model_dump(), "reasons": [], "doubts": [], "problem": None, "sides": None}
+        described: dict[str, Any] = {**change.model_dump(), "reasons": [], "doubts": [], "problem": None, "sides": None}
         if change.source is None:
             return described
         with studio.waiting():

@@ -42,7 +42,7 @@ def vehicle(random: Generator, name: str = "car") -> Body:
     is_van = name == "car" and random.random() < _VAN_SHARE
     size_m = _SIZES_M["van" if is_van else name] * random.uniform(*_SIZE_FACTORS, 3)
     if name == "car":
-        rear, front, slant = (-0.5, 0.38, 0.02) if is_van else (random.choice([-0.48, -0.35]), 0.25, 0.13)
+        rear, front, slant = (-0.5, 0.38, 0.02) if is_van else (float(random.choice([-0.48, -0.35])), 0.25, 0.13)
         lower = [(0.14, 0.48, -0.42, 0.42), (0.3, 0.38, -0.5, 0.5), (0.45, 0.5, -0.43, 0.42), (0.62, 0.46, -0.47, 0.3)]
         upper = [(0.6, 0.47, rear, front), (0.95, 0.47 - slant, rear + slant, front - 0.17), (1, 0.25, rear + 0.2, front - 0.24)]
     else:
@@ -127,7 +127,7 @@ def lamp(reach_m: float) -> Solid:
 
 def sign(random: Generator) -> Solid:
     """Make a triangular, square or round sign on its post."""
-    face_m = circle(0.36, random.choice([3, 4, 12, 12]))[:, [0, 2, 1]] + (0, -2.6, 0.06)
+    face_m = circle(0.36, int(random.choice([3, 4, 12, 12])))[:, [0, 2, 1]] + (0, -2.6, 0.06)
     return join([_pole(2.6, 0.04), loft("traffic sign", [face_m])])
 
 

@@ -98,7 +98,8 @@ def _spans(x: np.ndarray, y: np.ndarray, size: tuple[int, int]) -> tuple[np.ndar
     height, width = size
     downward = y.argsort(axis=1)
     x, y = (np.take_along_axis(values, downward, axis=1).T.copy() for values in (x, y))
-    tops, _, bottoms = np.ceil(y).clip(0, height).astype(int)
+    corner_rows: np.ndarray = np.ceil(y).clip(0, height).astype(int)
+    tops, bottoms = corner_rows[0], corner_rows[2]
     is_beside = (x.max(axis=0) < 0) | (x.min(axis=0) > width)
     triangles, rows = _ranges(tops, np.where(is_beside, tops, bottoms))
 

@@ -143,7 +143,7 @@ class ChangeTracker:
         places = self._grid + self.flow
 
         def warped(values: np.ndarray, outside: np.ndarray) -> np.ndarray:
-            return cv2.remap(values, places, None, cv2.INTER_LINEAR, outside, cv2.BORDER_TRANSPARENT)  # type: ignore[call-overload]
+            return cv2.remap(values, places, None, cv2.INTER_LINEAR, outside, cv2.BORDER_TRANSPARENT)
 
         # One image of four channels is warped as fast as one of a single channel.
         bands = cv2.merge([before.coarse, before.texture, before.fine**2, self._luma_change])

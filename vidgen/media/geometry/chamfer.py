@@ -34,7 +34,7 @@ class Outlines:
 
     def __init__(self, labels: np.ndarray, roles_by_label: np.ndarray) -> None:
         self.labels = labels
-        self.roles = cv2.LUT(labels, roles_by_label)
+        self.roles: np.ndarray = cv2.LUT(labels, roles_by_label)
         standing = [label for label in classes_in(labels) if roles_by_label[label] in STANDING]
         self.distances_px = {label: signed_distance(labels == label) for label in standing}
 

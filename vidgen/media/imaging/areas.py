@@ -52,7 +52,7 @@ def _even_box(mask: np.ndarray) -> tuple[slice, slice]:
 def connected_to(seeds: np.ndarray, mask: np.ndarray) -> np.ndarray:
     """The areas of a mask that contain a seed; all are bool [H,W]."""
     count, areas = cv2.connectedComponents(mask.view(np.uint8))
-    return (np.bincount(areas[seeds & mask], minlength=count) > 0)[areas]
+    return (np.bincount(areas[seeds & mask], minlength=count) > 0)[areas]  # type: ignore[index]
 
 
 def enclosed_by(mask: np.ndarray) -> np.ndarray:

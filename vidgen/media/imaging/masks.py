@@ -70,7 +70,7 @@ def without_small(mask: np.ndarray, min_pixels: float) -> np.ndarray:
     _, numbers, statistics, _ = cv2.connectedComponentsWithStats(mask.astype(np.uint8))
     is_kept = statistics[:, cv2.CC_STAT_AREA] >= min_pixels
     is_kept[0] = False
-    return is_kept[numbers]
+    return is_kept[numbers]  # type: ignore[index]
 
 
 def without_holes(mask: np.ndarray, min_pixels: float) -> np.ndarray:
@@ -80,7 +80,7 @@ def without_holes(mask: np.ndarray, min_pixels: float) -> np.ndarray:
 
 def share_by_component(mask: np.ndarray, part: np.ndarray) -> np.ndarray:
     """For each pixel of a mask, the share of its area (connected by sides) that lies in `part`; 0 outside the mask."""
-    numbers = cv2.connectedComponents(mask.view(np.uint8), connectivity=4)[1]
+    numbers: np.ndarray = cv2.connectedComponents(mask.view(np.uint8), connectivity=4)[1]
     shares = np.bincount(numbers.ravel(), part.ravel()) / np.bincount(numbers.ravel()).clip(min=1)
     return mask * shares[numbers]
 

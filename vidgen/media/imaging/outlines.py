@@ -34,7 +34,7 @@ def outlines(image: np.ndarray, detail: float = 0.5) -> np.ndarray:
     order = np.argsort(-merit, kind="stable")
     kept = np.zeros(count, bool)
     kept[order] = np.cumsum(lengths[order]) - lengths[order] < side * np.interp(detail, (0, 1), _INK)
-    return (kept & (lengths >= min(10 * scale, max(1, int(lengths.max())))))[strokes]
+    return (kept & (lengths >= min(10 * scale, max(1, int(lengths.max())))))[strokes]  # type: ignore[index]
 
 
 def freehand(image: np.ndarray, generator: np.random.Generator | None = None) -> np.ndarray:

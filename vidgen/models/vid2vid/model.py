@@ -65,9 +65,8 @@ class Vid2Vid(Recurrence):
         if settings.patch:
             self.discriminator = MultiscaleDiscriminator(frame_channels, **shape)
         if settings.region is not None:
-            self.region_discriminator = MultiscaleDiscriminator(
-                frame_channels, **shape | {"num_scales": max(1, settings.num_scales - 2)}
-            )
+            smaller: dict[str, Any] = {**shape, "num_scales": max(1, settings.num_scales - 2)}
+            self.region_discriminator = MultiscaleDiscriminator(frame_channels, **smaller)
         window_channels = 3 * settings.num_temporal_frames + 2 * (settings.num_temporal_frames - 1)  # frames and flows
         for _ in range(settings.num_temporal_scales):
             self.temporal_discriminators.append(MultiscaleDiscriminator(window_channels, **shape))

@@ -31,7 +31,7 @@ class Fragments:
 
     def interpolate(self, table: np.ndarray) -> np.ndarray:
         """Look up the values [h,w,C] of a `corner_table`; 0 where there is no triangle."""
-        return cv2.remap(table, self.places_px, None, cv2.INTER_LINEAR)  # type: ignore[call-overload]
+        return cv2.remap(table, self.places_px, None, cv2.INTER_LINEAR)
 
 
 def corner_table(values: np.ndarray) -> np.ndarray:

@@ -53,7 +53,7 @@ class Light:
         self._library = library
         is_fallback, index = library.is_fallback_photo, library.photos
         own_distances = np.abs(casts - casts[photo]).mean(axis=(1, 2))
-        self.distances = np.pad(own_distances, (0, is_fallback.sum()))
+        self.distances = np.pad(own_distances, (0, int(is_fallback.sum())))
         self._log_gains = (casts[photo] - casts).mean(axis=1)
         self._colors = _mean_colors(index.colors[~is_fallback], (own_distances + _SIMILAR_CAST) ** -4)
         self.from_rendering = np.eye(3, 4)

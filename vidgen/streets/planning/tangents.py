@@ -95,7 +95,7 @@ def foot_rows(roles: np.ndarray) -> np.ndarray:
 def tangents_of(area: Component, feet_px: np.ndarray) -> Tangents:
     """Lay lines around an area, given the `foot_rows` of all that is in the frame."""
     contours, _ = cv2.findContours(area.mask.astype(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_NONE)
-    contour = np.concatenate(contours)[:, 0]
+    contour: np.ndarray = np.concatenate(contours)[:, 0]
     neighbors = _lowest_neighboring_feet(area, feet_px)[contour[:, 1], contour[:, 0]]
     is_hidden = neighbors > area.box[3] + _ABREAST * len(area.mask)
 

@@ -1,5 +1,6 @@
 """What a street model needs of a scene file, which tells the true camera, traffic and depth of some label maps."""
 
+from collections.abc import Hashable
 from pathlib import Path
 from typing import Any, Protocol
 
@@ -7,7 +8,7 @@ from vidgen.media.labels import LabelTable
 from vidgen.streets.library import Library
 
 
-class Scene(Protocol):
+class Scene(Hashable, Protocol):
     """The true scene behind some label maps. `vidgen.data.drives.scene_file` reads it."""
 
     @property

@@ -55,7 +55,7 @@ class LabelErrors:
             renamed[[label for label, name in enumerate(self._names) if "lane marking" in lineage(name)]] = road
         objects = [label for label, name in enumerate(self._names) if family(name) in _OBJECT_FAMILIES]
         if objects and self._random.random() < _RENAMED_SHARE:
-            label = self._random.choice(objects)
+            label = int(self._random.choice(objects))
             renamed[label] = self._relative_of(label)
         return renamed
 

@@ -92,14 +92,14 @@ class _Crop:
         """Look up a map of the pinhole camera, of any size."""
         places_px = transformed(self.camera_px, self.rays[..., :2] / self.rays[..., 2:].clip(min=1e-3))
         places_px = places_px * np.divide(rendered.shape[:2], _RENDERED_PX)[::-1] - 0.5
-        return cv2.remap(rendered, places_px.astype(np.float32), None, interpolation)  # type: ignore[call-overload]
+        return cv2.remap(rendered, places_px.astype(np.float32), None, interpolation)
 
     def shadow(self, caster: Vehicle | Figure) -> np.ndarray:
         """Return the darkness of the ground along each ray."""
         darkness, reach_m = shadow_of(caster)
         ground_m = self.rays * caster.pose.position_m[1] / self.rays[..., 1:2].clip(min=1e-4)
         texels = (caster.pose.local(ground_m)[..., ::2] / reach_m + 1) * len(darkness) / 2 - 0.5
-        return cv2.remap(darkness, texels.clip(-2, len(darkness) + 1).astype(np.float32), None, cv2.INTER_LINEAR)  # type: ignore[call-overload]
+        return cv2.remap(darkness, texels.clip(-2, len(darkness) + 1).astype(np.float32), None, cv2.INTER_LINEAR)
 
 
 class _Picture(NamedTuple):
@@ -171,7 +171,7 @@ def _plate(source: int | str, library: Library) -> _Picture:
     straight = library.cutout(source) if isinstance(source, int) else cv2.cvtColor(town.pixels(source), cv2.COLOR_RGB2RGBA)
     places = np.dstack(_shares_of_box()).astype(np.float32) + 0.5
     texels = places * np.array(straight.shape[1::-1], np.float32) - 0.5
-    pixels = cv2.remap(cv2.cvtColor(straight, cv2.COLOR_RGBA2mRGBA), texels, None, cv2.INTER_LINEAR)  # type: ignore[call-overload]
+    pixels = cv2.remap(cv2.cvtColor(straight, cv2.COLOR_RGBA2mRGBA), texels, None, cv2.INTER_LINEAR)
     return _Picture(pixels, np.zeros(SIZE, np.float32), places, 0.0, np.ones(4))
 
 

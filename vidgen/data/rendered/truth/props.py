@@ -57,7 +57,7 @@ class Props:
             outline_m = circle(1, 14) * (random.uniform(0.7, 5), 0, random.uniform(2, 14)) - (0, random.uniform(0.13, 0.16), 0)
             yield loft(str(random.choice(["terrain", "sidewalk"])), [outline_m]).at(self._beside((8, 50), (-1.5, 3)))
         for _ in range(random.poisson(3)):
-            yield _pole(random.choice([1.0, 4.0, 9.0]), random.uniform(0.04, 0.12)).at(self._beside((5, 60), (-0.5, 2)))
+            yield _pole(float(random.choice([1.0, 4.0, 9.0])), random.uniform(0.04, 0.12)).at(self._beside((5, 60), (-0.5, 2)))
 
     def signposts(self) -> Iterator[tuple[Solid, list[Actor]]]:
         """Yield poles, each with its signs or traffic lights."""

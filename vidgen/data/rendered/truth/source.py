@@ -63,7 +63,9 @@ class TruthSource:
             return _batch([examples.of_object_crop(*self._read(self._object_crops, ObjectCrop, number)) for number in numbers])
         return _batch([{"swatches": self._texture_samples}])
 
-    def _read(self, found: list[Path], kind: type[files.Record], sample: int) -> tuple[files.Record, np.random.Generator]:
+    def _read[Record: (TruthClip, ObjectCrop)](
+        self, found: list[Path], kind: type[Record], sample: int
+    ) -> tuple[Record, np.random.Generator]:
         """Read each record once in an epoch, in random order. Also returns the random numbers for its augmentation."""
         epoch, place = divmod(sample, len(found))
         number = np.random.default_rng([self._seed, 1, epoch]).permutation(len(found))[place]

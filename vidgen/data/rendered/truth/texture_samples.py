@@ -66,7 +66,7 @@ def _asphalt() -> np.ndarray:
     """Cut a piece from the asphalt that repeats both ways; uint8 [along,across]."""
     # An eighth of each side overlaps.
     along_px, across_px = (round(side_m * town.GROUND_TEXELS_PER_M * 8 / 7) for side_m in _texture_sample("road").size_m)
-    piece = town.with_stains(town.pixels("asphalt-0"))[:along_px, :across_px].astype(np.float32)
+    piece: np.ndarray = town.with_stains(town.pixels("asphalt-0"))[:along_px, :across_px].astype(np.float32)
     stains = cv2.GaussianBlur(piece, (0, 0), _GRAIN_M * town.GROUND_TEXELS_PER_M) - piece.mean()
     piece = cv2.convertScaleAbs(piece - (1 - _STAIN_CONTRAST) * stains)
     return seamless(np.ascontiguousarray(seamless(piece).T)).T

@@ -1,7 +1,7 @@
 # `make demo` and `make test` set everything up by themselves; `make demo TORCH=cpu` does so without the CUDA libraries.
 # Without make: sh tools/bootstrap && .venv/bin/vidgen demo --overwrite
 .DEFAULT_GOAL := help
-.PHONY: help demo test test-long test-promises test-slow test-browser test-gpu test-pyav test-lowest fuzz mutants kill lint lint-here lint-windows docs bench export-table clean
+.PHONY: help demo test test-long test-promises test-slow test-browser test-gpu test-newest fuzz mutants kill lint lint-here lint-windows docs bench export-table clean
 export TORCH
 # Rewriting the assertions of all tests takes each process 20 seconds, unless pytest may keep the result.
 test test-long test-promises test-slow test-browser test-gpu: export PYTHONDONTWRITEBYTECODE =
@@ -34,11 +34,8 @@ test-browser: .venv/.ready ## test the HTML pages in headless Chromium
 test-gpu: .venv/.ready ## train and run every kind of model on the GPU, or on a simulated one
 	.venv/bin/python -m pytest -n 2 -m gpu
 
-test-pyav: ## run the video tests with the PyAV of Python 3.12 and newer
-	sh tools/test-pyav
-
-test-lowest: ## run tests with the lowest allowed versions of the dependencies
-	sh tools/test-lowest
+test-newest: ## run tests on Python 3.15, with the newest release of each dependency
+	sh tools/test-newest
 
 fuzz: .venv/.ready ## give damaged files to every reader, for SECONDS=60
 	.venv/bin/python -m tests.fuzz --seconds $(or $(SECONDS),60)

@@ -14,7 +14,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - uses: astral-sh/setup-uv@v6
-        with: {python-version: "3.12", activate-environment: true}
+        with: {python-version: "3.14", activate-environment: true}
       - run: uv pip install --torch-backend=cpu --no-verify-hashes --constraint requirements.lock -e ".[dev,track,export]"
       - run: vidgen doctor
       - run: vidgen demo

@@ -14,7 +14,7 @@ from vidgen.media.imaging.outlines import freehand, outlines
 from vidgen.models.networks.flat_painter import painted
 from vidgen.models.networks.light import LightUNet
 from vidgen.models.networks.sketch_light import ink
-from vidgen.models.networks.style_hints import palette_of
+from vidgen.models.networks.style_hints import palette_of, pooled_features
 
 
 def disc(color, side=64):
@@ -91,3 +91,9 @@ def test_the_included_model_is_neither_hidden_by_photos_nor_taken_for_a_missing_
     assert cli.main(["-q", "translate", "flowers", "flowers/1.png", "--class", "roses", "-o", "flowers/rose.png"]) == 0
     with pytest.raises(CheckpointError, match="no such weights file"):
         vidgen.load("runs/flowers")
+
+
+def test_the_hint_of_an_image_whose_last_map_is_one_pixel_is_finite():
+    images = torch.tensor([1.0, 3.0]).view(1, 1, 1, 2)
+    hint = pooled_features(lambda images: [images, images[..., :1]], images)
+    assert hint[0].tolist() == pytest.approx([2, 1, 2**0.5, 0])

@@ -25,8 +25,9 @@ _SOFT_LIMIT = 3.0
 
 def pooled_features(network: torch.nn.Module, images: Tensor) -> Tensor:
     """Mean and deviation over the image of each channel of all feature maps: [N,1088] for Lite0."""
-    maps = network(images)
-    return torch.cat([value.flatten(2).mean(2) for value in maps] + [value.flatten(2).std(2) for value in maps], dim=1)
+    maps = [value.flatten(2) for value in network(images)]
+    deviations = [value.std(2, correction=min(1, value.shape[2] - 1)) for value in maps]  # 0 for a map of one pixel
+    return torch.cat([value.mean(2) for value in maps] + deviations, dim=1)
 
 
 def color_statistics(images: Tensor) -> Tensor:

@@ -10,6 +10,7 @@ import io
 import json
 import logging
 import tempfile
+import warnings
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -321,7 +322,8 @@ def _heads() -> list[bytes]:
 
 def _programs() -> list[bytes]:
     buffer = io.BytesIO()
-    torch.jit._serialization.save(torch.jit._script.script(torch.nn.Conv2d(3, 2, 1)), buffer)
+    with warnings.catch_warnings(action="ignore", category=FutureWarning):
+        torch.jit._serialization.save(torch.jit._script.script(torch.nn.Conv2d(3, 2, 1)), buffer)
     return [buffer.getvalue()]
 
 

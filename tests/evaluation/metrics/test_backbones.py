@@ -1,6 +1,7 @@
 """Pretrained networks, filled at random: the same tensors in an independent implementation give the same numbers."""
 
 import copy
+import functools
 import math
 from collections.abc import Mapping
 from pathlib import Path
@@ -34,8 +35,15 @@ def random_inception(**options) -> nn.Module:
     return filled(backbones.empty(lambda: models.inception_v3(weights=None, init_weights=False, **options))).eval()
 
 
+@pytest.fixture
+def trusting_load(monkeypatch):
+    """torchmetrics reads its own files, which have the format before PyTorch 1.6, in a way that torch refuses."""
+    monkeypatch.setattr(torch, "load", functools.partial(torch.load, weights_only=False))
+
+
 @pytest.mark.parametrize(("net", "name"), [("squeeze", "squeezenet1_1"), ("alex", "alexnet"), ("vgg", "vgg16")])
 @pytest.mark.long
+@pytest.mark.usefixtures("trusting_load")
 def test_lpips_equals_that_of_torchmetrics_on_the_same_weights(net, name, frames, monkeypatch):
     import torchmetrics.functional.image.lpips as their_lpips
 
@@ -54,6 +62,7 @@ def test_lpips_equals_that_of_torchmetrics_on_the_same_weights(net, name, frames
 
 
 @pytest.mark.long
+@pytest.mark.usefixtures("trusting_load")
 def test_dists_equals_that_of_torchmetrics_on_the_same_weights(frames, monkeypatch):
     import torchmetrics.functional.image.dists as their_dists
 

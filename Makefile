@@ -34,7 +34,7 @@ test-browser: .venv/.ready ## test the HTML pages in headless Chromium
 test-gpu: .venv/.ready ## train and run every kind of model on the GPU, or on a simulated one
 	.venv/bin/python -m pytest -n 2 -m gpu
 
-test-newest: ## run tests on Python 3.15, with the newest release of each dependency
+test-newest: ## run tests with the newest release of each dependency
 	sh tools/test-newest
 
 fuzz: .venv/.ready ## give damaged files to every reader, for SECONDS=60

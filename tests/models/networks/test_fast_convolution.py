@@ -13,7 +13,7 @@ from vidgen.models.networks import onednn
 from vidgen.models.networks.compact import CompactGenerator, LabelWindow
 from vidgen.models.networks.compact_layers import Sum
 from vidgen.models.networks.encoding import one_hot
-from vidgen.models.networks.layers import tiles_of
+from vidgen.models.networks.layers import beside, tiles_of
 from vidgen.models.vid2vid.blocks.anchor import Anchor
 from vidgen.models.vid2vid.generators.compact import ClipGenerator, PastRules
 from vidgen.models.vid2vid.generators.published import CompositeGenerator
@@ -183,3 +183,10 @@ def test_the_published_generator_draws_the_same_first_frame(num_classes):
         before = network(condition, torch.zeros(1, 6, 64, 64)).image
         fast.accelerate(network)
         torch.testing.assert_close(network(condition, torch.zeros(1, 6, 64, 64)).image, before, atol=2e-3, rtol=0)
+
+
+def test_a_part_of_one_channel_leaves_a_concatenation_in_the_layout_of_convolutions():
+    parts = torch.rand(1, 4, 6, 8), torch.rand(1, 1, 6, 8), torch.rand(8).expand(1, 1, 6, 8)
+    joined = beside(*parts)
+    assert joined.is_contiguous(memory_format=torch.channels_last)
+    assert torch.equal(joined, torch.cat(parts, dim=1))

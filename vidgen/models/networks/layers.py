@@ -53,9 +53,9 @@ def beside(*parts: Tensor) -> Tensor:
     """Concatenate channels, [N,C_i,H,W] each, in the precision of the first tensor.
 
     All are converted to channels_last first: from mixed layouts torch makes a contiguous copy, which convolutions and their
-    gradients copy again.
+    gradients copy again. `contiguous` would not convert a part of one channel, which counts as both layouts.
     """
-    return torch.cat([part.to(parts[0].dtype).contiguous(memory_format=torch.channels_last) for part in parts], dim=1)
+    return torch.cat([part.to(parts[0].dtype, memory_format=torch.channels_last) for part in parts], dim=1)
 
 
 class BatchNorm(nn.BatchNorm2d):

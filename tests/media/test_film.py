@@ -238,3 +238,12 @@ def test_a_png_from_a_video_in_wide_colors_has_its_primaries(tmp_path):
     chunks.add(b"cHRM", np.array([31270, 32900, 70800, 29200, 17000, 79700, 13100, 4600], ">u4").tobytes())
     Image.fromarray(LEVELS.astype(np.uint8)).save(tmp_path / "a.png", pnginfo=chunks)
     assert images.read_native(tmp_path / "a.png").color.primaries == 9
+
+
+@pytest.mark.parametrize(("dtype", "tolerance"), [(np.float16, 0), (np.float32, 2e-6)])
+def test_light_of_any_brightness_survives_a_copy(tmp_path, dtype, tolerance):
+    halves = np.arange(1 << 16, dtype=np.uint16).view(np.float16)
+    light = np.dstack([halves[np.isfinite(halves)].reshape(248, 256)] * 3).astype(dtype)
+    copied(open_source(exr(tmp_path / "in.exr", layer("", light))), tmp_path / "out" / "%d.exr")
+    (file,) = (tmp_path / "out").glob("*.exr")
+    np.testing.assert_allclose(oiio.ImageBuf(str(file)).get_pixels(), light.astype(np.float32), rtol=tolerance)

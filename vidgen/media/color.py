@@ -255,7 +255,9 @@ def to_light(signal: np.ndarray, transfer: int) -> np.ndarray:
         return np.where(signal < 0.5, signal**2 / 3, (np.exp((signal - _HLG_C) / _HLG_A) + _HLG_B) / 12)
     if transfer == LINEAR:
         return signal
-    return np.where(signal < 0.04045, signal / 12.92, ((signal.clip(0) + 0.055) / 1.055) ** 2.4)
+    # NumPy's power is only vectorized for AVX-512. OpenCV's loses precision with the size of the exponent, so that is kept small.
+    base = (signal.clip(0) + 0.055) / 1.055
+    return np.where(signal < 0.04045, signal / 12.92, base * base * cv2.pow(base.ravel(), 0.4).reshape(base.shape))
 
 
 @lru_cache

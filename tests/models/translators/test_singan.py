@@ -76,13 +76,22 @@ def learned(picture: torch.Tensor) -> singan.SinGAN:
 
 
 @torch.inference_mode()
+def _errors_by_scale(model: singan.SinGAN) -> list[float]:
+    scales = (model.reconstruct(stop_scale=level) for level in range(model.pyramid.num_levels))
+    return [float((singan.resize_to(image, model.pyramid.finest) - model.image).square().mean()) for image in scales]
+
+
 @pytest.mark.long
-def test_finer_scales_bring_the_reconstruction_closer_to_the_image(learned: singan.SinGAN) -> None:
-    errors = []
-    for level in range(learned.pyramid.num_levels):
-        reconstructed = singan.resize_to(learned.reconstruct(stop_scale=level), learned.pyramid.finest)
-        errors.append(float((reconstructed - learned.image).square().mean()))
-    # After so few steps, rounding decides which of two neighboring scales is closer.
+def test_each_scale_brings_the_reconstruction_closer_to_the_image(picture: torch.Tensor) -> None:
+    config = singan.Config(image_size=(48, 64), min_size=20, base_channels=8, steps_per_scale=40, reconstruction_weight=1e3, **FAST)
+    errors = _errors_by_scale(_learn(config, picture)[0])
+    assert errors == sorted(errors, reverse=True)
+
+
+@pytest.mark.long
+def test_the_reconstruction_improves_against_the_adversarial_loss_too(learned: singan.SinGAN) -> None:
+    errors = _errors_by_scale(learned)
+    # At its usual weight, that loss can cost as much as one scale gains.
     assert all(finer < coarser for coarser, finer in zip(errors, errors[2:], strict=False))
     assert errors[-1] < 0.03
 

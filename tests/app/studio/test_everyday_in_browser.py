@@ -51,7 +51,7 @@ def test_a_project_has_a_date_and_a_name_and_back_goes_back(user, tmp_path):
 
 def test_a_drop_beside_its_box_goes_into_it_and_opens_no_project(user, tmp_path):
     user.drop(write_clip(tmp_path / "clip.mkv", flickering(0)))
-    user.sees("document.querySelector('nav [data-mode=street]').offsetParent", "select")  # it comes late, and moves the others
+    reach(user.page, "select")
     user.click("nav [data-mode=learn]")
     user.sees("corrected.offsetParent", "learn")
     graded = write_clip(tmp_path / "graded.mkv", [frame // 2 for frame in flickering(0)])

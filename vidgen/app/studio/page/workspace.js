@@ -47,8 +47,9 @@ export function offers() {
   if (videos.length) return videos.length === 2 ? { learn: true, ...anywhere } : anywhere;
   if (hasMaps) return { street: true, ...anywhere };
   if (frames === 1) return { animate: true, depth: true, select: true, edit: spread, ...anywhere };
-  const street = isDrive || mayBeDrive || job?.kind === "street" ? { street: true } : {};
-  return { select: true, edit: spread, loop: true, ...street, learn: true, ...anywhere };
+  // That a clip is a drive may turn out late. A tab that only appeared then would move the others under the pointer.
+  const street = Boolean(isDrive || mayBeDrive || job?.kind === "street");
+  return { select: true, edit: spread, loop: true, street, learn: true, ...anywhere };
 }
 
 function firstMode() {

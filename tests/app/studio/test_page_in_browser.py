@@ -50,9 +50,8 @@ def click(chromium: Browser, selector: str) -> None:
 def reach(chromium: Browser, mode: str, frame: int | None = None) -> None:
     """Wait until the page is idle in a mode, and at a frame."""
     is_there = "true" if frame is None else f"number.textContent.startsWith('{frame} /')"
-    chromium.wait(
-        f"!!document.querySelector('#status.bad') || document.body.dataset.mode === '{mode}' && !busy.textContent && {is_there}"
-    )
+    is_idle = "!busy.textContent && !panel.inert"
+    chromium.wait(f"!!document.querySelector('#status.bad') || document.body.dataset.mode === '{mode}' && {is_idle} && {is_there}")
     assert chromium.ask("document.querySelector('#status.bad')?.textContent") is None
 
 

@@ -34,6 +34,7 @@ export const announce = (event) => dispatchEvent(new Event(event));
 const mapRoute = () => route(`${state.mode.maps}/${state.frame}`);
 const histories = new Map(); // of the frame that each mode showed last, so that Undo still works after a look at another mode
 const brushSizes = new Map(); // as the user left them, by mode
+let numVisits = 0;
 
 export const isWorking = () => state.project?.job?.state === "running";
 export const reelOf = (id) => state.project.reels.find((reel) => reel.id === id);
@@ -127,8 +128,19 @@ export async function enter(name, video, isRevisit = false) {
   announce("entered");
   announce("updated");
   chooseTool(mode.tool);
-  await mode.enter?.(video);
+  await prepare(mode, video);
   if (mode === state.mode && mode.load) await openFrame(state.frame);
+}
+
+// Until a mode has loaded, its panel still has the settings of another project, or none, and so takes no input.
+async function prepare(mode, video) {
+  const visit = ++numVisits;
+  $("panel").inert = true;
+  try {
+    await mode.enter?.(video);
+  } finally {
+    if (visit === numVisits) $("panel").inert = false;
+  }
 }
 
 function addressOf(video) {

@@ -40,7 +40,7 @@ class User:
 
     def click(self, selector: str, across: float = 0.5, down: float = 0.5) -> None:
         element = f"document.querySelector({selector!r})"
-        self.page.wait(f"!!{element}?.offsetParent && !{element}.disabled && !{element}.closest('[inert]')")
+        self.page.wait(f"!!{element}?.offsetParent && !{element}.matches(':disabled, [inert] *')")
         self.page.ask(f"{element}.scrollIntoView({{ block: 'nearest' }})")
         self.page.click(*self.page.place(selector, across, down))
         self.num_clicks += 1

@@ -4,8 +4,9 @@ import pytest
 
 from tests.app.studio import test_jobs_in_browser
 from tests.app.studio.test_jobs import small_maps, write_folder
-from tests.app.studio.test_page_in_browser import reach
+from tests.app.studio.test_page_in_browser import floor, reach
 from tests.media_clips import smooth_frames, write_clip
+from tests.training.test_recipes import write_maps
 
 pytestmark = pytest.mark.browser
 chromium, user = test_jobs_in_browser.chromium, test_jobs_in_browser.user
@@ -61,3 +62,17 @@ def test_a_mode_that_is_slow_to_load_does_not_block_the_next(user, tmp_path):
     assert user.page.ask("document.querySelector('#loop-method button:last-child').ariaPressed") == "true"
     user.page.ask("release()")
     reach(user.page, "loop")
+
+
+def test_an_object_cannot_be_blurred_before_it_is_located(user, tmp_path):
+    user.drop(write_clip(tmp_path / "clip.mkv", smooth_frames(2, 96, 160)))
+    reach(user.page, "select")
+    write_maps(user.projects / "clip" / "clip.labels.mkv", [floor(time) % 2 for time in range(2)])
+    user.reload()
+    hold_back(user.page, "/moments/0")
+    user.click("nav [data-mode=edit]")
+    user.page.wait("!!window.release")
+    assert user.page.ask("document.querySelector('#blur').matches(':disabled')")
+    user.page.ask("release()")
+    user.click("#blur")
+    user.sees("document.querySelector('#blur').ariaPressed === 'true'", "edit")

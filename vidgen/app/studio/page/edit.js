@@ -80,6 +80,7 @@ export const edit = {
     showBackground();
     setClasses(state.project.classes, 1);
     this.isNew = true;
+    $("object").disabled = true; // until the frame has loaded, and the object is located in it
     say("Remove, blur or pixelate an object, or drag it to another place.");
   },
   async load(index) {

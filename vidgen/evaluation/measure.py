@@ -10,10 +10,10 @@ from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import Executor
 from dataclasses import dataclass, fields, replace
-from fractions import Fraction
 from functools import partial
+from inspect import signature
 from pathlib import Path
-from typing import Literal
+from typing import Any
 
 import cv2
 import numpy as np
@@ -41,14 +41,12 @@ from vidgen.evaluation.metrics.motion import Engine, MotionCache
 from vidgen.evaluation.metrics.programs import load_program
 from vidgen.evaluation.metrics.quality import MAX_DECIBELS
 from vidgen.evaluation.metrics.score import METRICS, Need, Score, base_of
-from vidgen.evaluation.metrics.segmentation import InputRange, SegmentationMeter, Segmenter, accuracy
+from vidgen.evaluation.metrics.segmentation import SegmentationMeter, Segmenter, accuracy
 from vidgen.evaluation.networks import WeightsFile, at_hand, load_networks, missing_weights
-from vidgen.evaluation.options import DEFAULT_CACHE as DEFAULT_CACHE
 from vidgen.evaluation.options import Options
-from vidgen.evaluation.protocols import Protocol, ProtocolName
+from vidgen.evaluation.protocols import Protocol
 from vidgen.evaluation.rates import common_rate
 from vidgen.evaluation.report import (
-    LATEST_FORMULA,
     Gate,
     MetricValue,
     ProtocolUsed,
@@ -61,7 +59,7 @@ from vidgen.evaluation.report import (
 from vidgen.evaluation.sets import SetSample, VideoAgainstSet
 from vidgen.evaluation.styles import measure_styles
 from vidgen.media import labels as label_tables
-from vidgen.media.arrays import ValueRange, holds_ids, is_in_memory
+from vidgen.media.arrays import holds_ids, is_in_memory
 from vidgen.media.frames import open_source
 from vidgen.media.labels import LabelTable
 from vidgen.media.maps import are_label_maps
@@ -84,102 +82,14 @@ FRAMES_AHEAD = 4
 """Number of frames that are read ahead, so that other threads can do the slow work in the meantime."""
 
 
-def evaluate(
-    result: FramesLike,
-    *,
-    source: FramesLike | None = None,
-    target: FramesLike | None = None,
-    reference_set: str | Path | None = None,
-    label_maps: FramesLike | None = None,
-    styles: str | Path | None = None,
-    compare: Mapping[str, FramesLike] | None = None,
-    metrics: str | Sequence[str] = "default",
-    strides: Sequence[int] = (1, 3, 9),
-    eval_height: int | None = 288,
-    fps: Fraction | float | None = None,
-    flow: str = "dis",
-    flow_weights: Path | None = None,
-    flow_from: str = "auto",
-    fast: bool = False,
-    segmenter: str | Segmenter | None = None,
-    segmenter_range: InputRange = "unit",
-    segmenter_classes: Sequence[int] | None = None,
-    labels: str | None = None,
-    weights: Mapping[str, WeightsFile] | None = None,
-    allow_trim: bool = False,
-    allow_truncated: bool = False,
-    cache: Path | None = DEFAULT_CACHE,
-    fail_if: Sequence[str] = (),
-    findings: bool | None = None,
-    identity: bool = False,
-    fail_on_findings: bool = False,
-    fail_on_melting: bool = False,
-    consistency: bool | None = None,
-    compare_fps: Fraction | float | None = None,
-    instances: FramesLike | None = None,
-    annotations: str | Path | None = None,
-    layout: str | None = None,
-    value_range: ValueRange | None = None,
-    assumed_fps: Fraction | float | None = None,
-    protocol: ProtocolName | None = None,
-    formula: int = LATEST_FORMULA,
-    kind: Literal["pictures", "labels", "depth", "matte"] | None = None,
-) -> Report:
+def evaluate(result: FramesLike, **keywords: Any) -> Report:
     """Measure the quality of a video.
 
     Each video is a path, a tensor, an array, or a list or an iterator of frames. Floats are rounded to 8 bits, as in a file.
 
     Args:
         result: the video under test; for metrics of a reference set alone, also a folder of videos.
-        source: the video or label maps that it was generated from.
-        target: paired real frames, if there are any.
-        reference_set: real frames that are not paired: a folder of images, or of videos.
-        label_maps: label maps of the result's frames; by default the source.
-        styles: style images, to measure how often a result is closest to its own style; the result is then a folder of
-            images or videos, or one of these, named or described as by `translate`.
-        compare: other videos, by name, to measure in the same way and compare.
-        metrics: "default", "all" (including the slow ones), or names, as a list or separated by commas.
-        strides: distances in frames at which steadiness is measured; 1 is always included.
-        eval_height: reduce frames to this height first (by area averages; never enlarged); None keeps the size. PSNR, SSIM and
-            their variants are always those of the full frames.
-        fps: bring all inputs to this frame rate first, by taking the frame shown at each time. Inputs without a rate (folders,
-            frames in memory) are assumed to have that of the first video among the inputs, or 25.
-        flow: engine that estimates motion, one of `flow.engines.ENGINES`.
-        flow_weights: its weights file, if it needs one.
-        flow_from: whose motion is followed: "source", "target", or "auto" (the target if there is one: label maps have no
-            texture).
-        fast: coarser flow, and stride 1 only.
-        segmenter: network that finds classes, for `pixel_acc` and `miou`: a TorchScript or .onnx file, or MODULE:CALLABLE. Its code
-            is run. See `vidgen.evaluation.metrics.segmentation.Segmenter` for its input and output.
-        segmenter_range: range of its input: "unit" (0..1), "signed" (-1..1) or "imagenet".
-        segmenter_classes: the label class that each of its classes stands for, if they are not the same.
-        labels: meaning of label values: "ids" (class numbers, 255 is ignored), a known table, palette:NAME, or a table file.
-        weights: files of published networks, by the names of `vidgen.evaluation.networks.WEIGHTS`.
-        allow_trim: stop with the shortest input instead of raising an error for different lengths.
-        allow_truncated: use the readable frames of a video that ends in the middle of its data.
-        cache: folder for the motion of the reference, or None.
-        fail_if: conditions for which `Report.enforce` fails, such as "steadiness<80" or "warp_error@1>0.02".
-        findings: whether to measure the steadiness and look for faults; by default, unless `metrics` are chosen by name.
-        identity: also check that the subject stays the same. This downloads DINOv2 once.
-        fail_on_findings: let `Report.enforce` fail if there is a finding, or if any part of the video cannot be checked. This
-            downloads DINOv2 once, unless `consistency` is False, which turns off the checks that need it.
-        fail_on_melting: the same, but objects that melt are the only findings that count.
-        consistency: whether to measure the consistency and the drift, and to look for objects that melt. True downloads DINOv2
-            once, and so does a condition on them in `fail_if`. By default, it is on if DINOv2 is on this machine.
-        compare_fps: measure the steadiness of a faster video at this frame rate too, and count the worse value. By default,
-            it is the lowest rate among `result` and `compare`.
-        instances: instance maps or masks of the result's frames, to check that each object keeps its look. Label maps alone do
-            that too, but do not tell touching objects apart.
-        annotations: instead, the folder of annotations that was written with a street.
-        layout: the order of the axes of a tensor or an array, such as "TCHW", if its shape is ambiguous.
-        value_range: the values of black and white in frames that are not uint8, such as (-1, 1). Floats in 0..1 need none.
-        assumed_fps: the frame rate of folders and of frames in memory, on which the times of findings and some scores depend.
-        protocol: measure as a paper does: "full-size" (PSNR and SSIM), "lai" (warping error), "tecogan" (tOF and tLP), "vbench"
-            (flickering and consistencies) or "vid2vid" (FID). `report.provenance.protocol` lists what still differs.
-        formula: the version of the steadiness, with the consistency and the motion that belong to it. Version 2 counts fast
-            motion as unrest; choose it to compare with scores that were stored with it.
-        kind: what `result` holds; by default pictures, unless a path holds lossless label maps. Maps get the scores of
-            `vidgen.evaluation.evaluate_maps`, which has further options.
+        keywords: those of `vidgen.evaluation.options.Options`, such as `source`, `target` and `fail_if`.
 
     Raises:
         InputError: inputs cannot be read, or differ in length, shape or frame rate.
@@ -187,8 +97,9 @@ def evaluate(
         CheckpointError: a weights file is missing, damaged, or for another network.
         flow.errors.FlowError: the engine cannot be used.
     """
-    options = Options(**{name: value for name, value in locals().items() if name != "result"}).following_protocol()
-    may_be_maps = kind is None and not asks_for_pictures(metrics, protocol)
+    options = Options(**keywords).following_protocol()
+    kind, compare = options.kind, options.compare
+    may_be_maps = kind is None and not asks_for_pictures(options.metrics, options.protocol)
     if may_be_maps and isinstance(result, str | Path) and are_label_maps(result):
         log.info("%s: read as label maps; if they are pictures, add `kind` pictures", name_of(result))
         kind = "labels"
@@ -196,14 +107,14 @@ def evaluate(
         shared = {name: getattr(options, name) for name in (field.name for field in fields(MapOptions)) if hasattr(options, name)}
         return evaluate_maps(result, compare=compare, **shared | {"kind": kind})
     gates = [Gate.parse(text) for text in options.fail_if]
-    if compare and fps is None and compare_fps is None:
+    if compare and options.fps is None and options.compare_fps is None:
         files = [each for each in (result, *compare.values()) if isinstance(each, str | Path) and str(each) != "-"]
-        videos = (open_source(file, allow_truncated=allow_truncated) for file in files if not is_set(file))
+        videos = (open_source(file, allow_truncated=options.allow_truncated) for file in files if not is_set(file))
         options = replace(options, compare_fps=common_rate(videos))
     evaluator = _Evaluator.create(options, holds_several=options.reference_set is not None and is_set(result))
     reference = evaluator.sample_reference_set()
     report = evaluator.measure(result, reference)
-    others = {name: evaluator.measure(other, reference) for name, other in (options.compare or {}).items()}
+    others = {name: evaluator.measure(other, reference) for name, other in (compare or {}).items()}
     scores = report.all_scores()
     missed = {gate: reason for gate in gates if (reason := gate.fault(scores))}
     gaps = _gaps_in_findings(report, options)
@@ -216,6 +127,12 @@ def evaluate(
         comparisons={name: compare_reports(report, other, evaluator.summarize) for name, other in paired.items()},
         ranking=rank({name_of(result): report, **others}) if others else None,
     )
+
+
+# `help` and the completion of notebooks list each option.
+evaluate.__signature__ = signature(evaluate).replace(  # type: ignore[attr-defined]
+    parameters=[signature(evaluate).parameters["result"], *signature(Options).parameters.values()]
+)
 
 
 def _faults_of_findings(report: Report, options: Options) -> list[str]:

@@ -17,14 +17,64 @@ from vidgen.evaluation.rates import MIN_COMMON_RATE
 from vidgen.evaluation.report import DINO_SCORES, FORMULA_SETS, INSPECTED_SCORES, LATEST_FORMULA, Gate
 from vidgen.media.arrays import ArrayFormat, ValueRange
 
-DEFAULT_CACHE = Path("~/.cache/vidgen/flow")
 MIN_HEIGHT = 16
 MAX_FRAME_RATE = 1000
 
 
 @dataclass(frozen=True, kw_only=True)
 class Options:
-    """The options of `vidgen.evaluate`, by the same names; see there.
+    """The keyword arguments of `vidgen.evaluate`.
+
+    Attributes:
+        source: the video or label maps that it was generated from.
+        target: paired real frames, if there are any.
+        reference_set: real frames that are not paired: a folder of images, or of videos.
+        label_maps: label maps of the result's frames; by default the source.
+        styles: style images, to measure how often a result is closest to its own style; the result is then a folder of
+            images or videos, or one of these, named or described as by `translate`.
+        compare: other videos, by name, to measure in the same way and compare.
+        metrics: "default", "all" (including the slow ones), or names, as a list or separated by commas.
+        strides: distances in frames at which steadiness is measured; 1 is always included.
+        eval_height: reduce frames to this height first (by area averages; never enlarged); None keeps the size. PSNR, SSIM and
+            their variants are always those of the full frames.
+        fps: bring all inputs to this frame rate first, by taking the frame shown at each time. Inputs without a rate (folders,
+            frames in memory) are assumed to have that of the first video among the inputs, or 25.
+        flow: engine that estimates motion, one of `flow.engines.ENGINES`.
+        flow_weights: its weights file, if it needs one.
+        flow_from: whose motion is followed: "source", "target", or "auto" (the target if there is one: label maps have no
+            texture).
+        fast: coarser flow, and stride 1 only.
+        segmenter: network that finds classes, for `pixel_acc` and `miou`: a TorchScript or .onnx file, or MODULE:CALLABLE. Its code
+            is run. See `vidgen.evaluation.metrics.segmentation.Segmenter` for its input and output.
+        segmenter_range: range of its input: "unit" (0..1), "signed" (-1..1) or "imagenet".
+        segmenter_classes: the label class that each of its classes stands for, if they are not the same.
+        labels: meaning of label values: "ids" (class numbers, 255 is ignored), a known table, palette:NAME, or a table file.
+        weights: files of published networks, by the names of `vidgen.evaluation.networks.WEIGHTS`.
+        allow_trim: stop with the shortest input instead of raising an error for different lengths.
+        allow_truncated: use the readable frames of a video that ends in the middle of its data.
+        cache: folder for the motion of the reference, or None.
+        fail_if: conditions for which `Report.enforce` fails, such as "steadiness<80" or "warp_error@1>0.02".
+        findings: whether to measure the steadiness and look for faults; by default, unless `metrics` are chosen by name.
+        identity: also check that the subject stays the same. This downloads DINOv2 once.
+        fail_on_findings: let `Report.enforce` fail if there is a finding, or if any part of the video cannot be checked. This
+            downloads DINOv2 once, unless `consistency` is False, which turns off the checks that need it.
+        fail_on_melting: the same, but objects that melt are the only findings that count.
+        consistency: whether to measure the consistency and the drift, and to look for objects that melt. True downloads DINOv2
+            once, and so does a condition on them in `fail_if`. By default, it is on if DINOv2 is on this machine.
+        compare_fps: measure the steadiness of a faster video at this frame rate too, and count the worse value. By default,
+            it is the lowest rate among `result` and `compare`.
+        instances: instance maps or masks of the result's frames, to check that each object keeps its look. Label maps alone do
+            that too, but do not tell touching objects apart.
+        annotations: instead, the folder of annotations that was written with a street.
+        layout: the order of the axes of a tensor or an array, such as "TCHW", if its shape is ambiguous.
+        value_range: the values of black and white in frames that are not uint8, such as (-1, 1). Floats in 0..1 need none.
+        assumed_fps: the frame rate of folders and of frames in memory, on which the times of findings and some scores depend.
+        protocol: measure as a paper does: "full-size" (PSNR and SSIM), "lai" (warping error), "tecogan" (tOF and tLP), "vbench"
+            (flickering and consistencies) or "vid2vid" (FID). `report.provenance.protocol` lists what still differs.
+        formula: the version of the steadiness, with the consistency and the motion that belong to it. Version 2 counts fast
+            motion as unrest; choose it to compare with scores that were stored with it.
+        kind: what `result` holds; by default pictures, unless a path holds lossless label maps. Maps get the scores of
+            `vidgen.evaluation.evaluate_maps`, which has further options.
 
     Raises:
         ConfigError: a number is out of its range.
@@ -51,7 +101,7 @@ class Options:
     weights: Mapping[str, WeightsFile] | None = None
     allow_trim: bool = False
     allow_truncated: bool = False
-    cache: Path | None = DEFAULT_CACHE
+    cache: Path | None = Path("~/.cache/vidgen/flow")
     fail_if: Sequence[str] = ()
     findings: bool | None = None
     identity: bool = False

@@ -8,7 +8,7 @@ import re
 import sys
 import webbrowser
 from collections.abc import Callable, Hashable, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import fields, replace
 from fractions import Fraction
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Literal
@@ -19,6 +19,7 @@ from vidgen.app.commands.maps import KindTask, MapInputs
 from vidgen.errors import ConfigError, printable
 from vidgen.evaluation.catalog import list_metrics, named_metrics
 from vidgen.evaluation.keeping import keeping
+from vidgen.evaluation.map_scores.options import MapOptions, asks_for_pictures
 from vidgen.evaluation.protocols import ProtocolName
 from vidgen.models.weights.devices import on_device
 from vidgen.models.weights.hub import OfflineError
@@ -63,23 +64,11 @@ def _rate(text: str) -> str:
     return text
 
 
-_OPTIONS_OF_MAPS = (
-    *(
-        "source",
-        "target",
-        "open_",
-        "table",
-        "metrics",
-        "flow",
-        "flow_weights",
-        "fast",
-        "label_encoding",
-        "compare",
-        "csv",
-        "per_frame",
-    ),
-    *("fail_if", "fail_on_findings", "fail_on_melting", "strict", "device", "threads", "no_cache", "list_metrics", "schema_"),
+_OPTIONS_OF_ANY_KIND = (
+    *("open_", "table", "label_encoding", "compare", "csv", "per_frame"),
+    *("strict", "device", "threads", "no_cache", "list_metrics", "schema_"),
 )
+"""Those that apply to maps too, beside `MapOptions`."""
 _OPTIONS_OF_SCORES = ("clips", "compare", "rank_by", "open", "table", "csv", "paper", "strict", "overwrite", "threads", "strides")
 """Those that stored scores take; `for_terminal` sets the last."""
 Numbers = Annotated[str, pydantic.AfterValidator(_numbers)]
@@ -200,7 +189,7 @@ class Evaluate(MapInputs, KindTask):
         if self.kind != "depth":
             yield "without `kind` depth", of_depth
         if self.map_kind is not None:
-            shared = {*KindTask.model_fields, *MapInputs.model_fields, *_OPTIONS_OF_MAPS}
+            shared = {*KindTask.model_fields, *self._values_for(MapOptions), *_OPTIONS_OF_ANY_KIND}
             yield "on maps", [name for name in type(self).model_fields if name not in shared]
             if self.flow_files is not None or self.source is None:
                 yield "unless flow is estimated from a `source`", ("flow", "flow_weights", "fast")
@@ -233,8 +222,6 @@ class Evaluate(MapInputs, KindTask):
 
     def for_inputs(self) -> Evaluate:
         """Recognize label maps, unless scores of pictures are named."""
-        from vidgen.evaluation.map_scores.options import asks_for_pictures
-
         return self if asks_for_pictures(self.metrics, self.protocol) else super().for_inputs()
 
     def for_terminal(self) -> Evaluate:
@@ -339,9 +326,7 @@ class Evaluate(MapInputs, KindTask):
 
         limit_threads(self.threads)
         others = {**dict(zip(self._names()[1:], self.clips[1:], strict=True)), **self._others()}
-        shared = ("kind", "source", "target", "metrics", "flow", "flow_weights", "fast", "fail_if", "fail_on_findings")
-        options = {option: getattr(self, option) for option in (*shared, "fail_on_melting", *MapInputs.model_fields)}
-        report = evaluate_maps(self.clip, compare=others, labels=self.label_encoding, **options)
+        report = evaluate_maps(self.clip, compare=others, labels=self.label_encoding, **self._values_for(MapOptions))
         for name in self._names()[1:]:
             further = report.compared[name]
             faults = [*report.faults, *(f"{printable(name)}: {fault}" for fault in further.faults)]
@@ -406,48 +391,29 @@ class Evaluate(MapInputs, KindTask):
             others[name] = path
         return others
 
+    def _values_for(self, options: type) -> dict[str, Any]:
+        """Give the options that a dataclass has by the same names."""
+        return {field.name: getattr(self, field.name) for field in fields(options) if field.name in type(self).model_fields}
+
     def _options(self) -> dict[str, Any]:
-        """Those of `evaluate` that all videos share."""
-        from vidgen.evaluation.measure import DEFAULT_CACHE
+        """Those of `evaluate` that all videos share. Only the ones that the command line spells differently are named."""
         from vidgen.evaluation.networks import WeightsFile
+        from vidgen.evaluation.options import Options
         from vidgen.models.runtime import limit_threads
 
         limit_threads(self.threads)
         files = WeightsFile.parse_all(self.pretrained)
-        return {
-            "kind": self.kind,
-            "source": self.source,
-            "target": self.target,
-            "reference_set": self.reference_set,
-            "label_maps": self.label_maps,
-            "instances": self.instances,
-            "annotations": self.annotations,
-            "styles": self.styles,
-            "metrics": self.metrics,
-            "protocol": self.protocol,
-            "formula": self.formula,
+        return {name: value for name, value in self._values_for(Options).items() if name != "compare"} | {
             "strides": _listed(self.strides),
-            "eval_height": self.eval_height,
             "fps": None if self.fps is None else Fraction(self.fps),
             "compare_fps": None if self.compare_fps is None else Fraction(self.compare_fps),
-            "flow": self.flow,
-            "flow_weights": self.flow_weights,
-            "flow_from": self.flow_from,
-            "fast": self.fast,
             "segmenter": self.segmenter or self._trained_segmenter(files),
-            "segmenter_range": self.segmenter_range,
             "segmenter_classes": None if self.segmenter_classes is None else _listed(self.segmenter_classes),
             "labels": self.label_encoding,
             "weights": files,
-            "allow_trim": self.allow_trim,
-            "allow_truncated": self.allow_truncated,
-            "cache": None if self.no_cache else self.cache or DEFAULT_CACHE,
-            "fail_if": self.fail_if,
+            "cache": None if self.no_cache else self.cache or Options.cache,
             "findings": self.open_ or None,
             "consistency": True if self.paper and self.consistency is None else self.consistency,
-            "identity": self.identity,
-            "fail_on_findings": self.fail_on_findings,
-            "fail_on_melting": self.fail_on_melting,
         }
 
     def _write(self, rows: Mapping[str, Report], result: Report | VideoRanking | ModelComparison) -> None:

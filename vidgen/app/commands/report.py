@@ -40,10 +40,11 @@ class Report(Task):
     open_: Open = False
 
     def to_text(self, result: Mapping[str, Any]) -> str:
-        """Name the page, and anything that it could not show."""
+        """Name the page, the conclusion on each video, and anything that it could not show."""
         shown = ", ".join(map(printable, [*result["outputs"], *result["runs"]]))
         summary = f"Open it in a browser to see the report on {shown} ({result['megabytes']} MB)."
-        return "\n".join([printable(result["page"]), summary, *map(printable, result["notes"])])
+        conclusions = [f"{name}: {conclusion}" for name, conclusion in result["conclusions"].items()]
+        return "\n".join([printable(result["page"]), summary, *map(printable, [*conclusions, *result["notes"]])])
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Write the page and list anything that could not be shown.
@@ -54,6 +55,7 @@ class Report(Task):
         from vidgen.app.commands.inputs import named_input
         from vidgen.app.pages.report import distinct, write_report
         from vidgen.evaluation.ranking import left_out_of
+        from vidgen.evaluation.sentences import answer
 
         runs: list[Path] = []
         left_out: list[str] = []
@@ -88,6 +90,7 @@ class Report(Task):
             **({"output": str(self.out)} if self.open_ else {}),
             "megabytes": round(self.out.stat().st_size / 1e6, 2),
             "outputs": [item.name for item in scored],
+            "conclusions": {item.name: lines[0] for item in scored if (lines := answer(item.report))},
             "runs": [str(run) for run in runs],
             "notes": notes,
         }

@@ -207,7 +207,14 @@ def test_people_get_the_answer_and_programs_the_table(video: str, capsys, monkey
     assert text.startswith("Not steady")
     assert text in piped.err
     main(["evaluate", video, "--table"])
-    assert capsys.readouterr().out == text + "\n" + piped.out.partition("\nnot ranked")[0]
+    assert capsys.readouterr().out == text + "\n" + piped.out
+    assert "not ranked" not in piped.out
+    assert main(["report", video]) == 0
+    assert text.splitlines()[0] in capsys.readouterr().out
+
+
+def test_a_clip_that_is_too_short_to_drift_is_not_said_to_be_free_of_it():
+    assert answer(inspect(pan(10)))[0].startswith("Steady: no flicker, boiling or sticking texture, stutter or popping found")
 
 
 def test_only_scores_that_nobody_sees_are_left_out():

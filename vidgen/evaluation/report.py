@@ -37,7 +37,17 @@ from pydantic import (
 
 from vidgen.errors import ConfigError, InputError, PartialFailure, QualityGateError, printable
 from vidgen.evaluation.kinds import DRIFT, KINDS, Severity
-from vidgen.evaluation.metrics.score import FIDELITY_SCORES, METRICS, NO_TEXTURE, RENAMED, Better, Score, base_of, metric_of
+from vidgen.evaluation.metrics.score import (
+    FIDELITY_SCORES,
+    METRICS,
+    NO_TEXTURE,
+    NO_WARPING_ERROR,
+    RENAMED,
+    Better,
+    Score,
+    base_of,
+    metric_of,
+)
 from vidgen.media import paths
 from vidgen.media.tables import to_csv
 from vidgen.system import durable, file_types
@@ -552,7 +562,7 @@ class Report(_Part):
         notes = [f"note: {remark}" for remark in self.verdict.remarks]
         if not with_verdict:
             return "\n".join(lines)
-        if self.provenance.protocol is not None and "warp_error@1" not in self.metrics:  # the verdict is about that score
+        if self.reasons == [NO_WARPING_ERROR]:  # the verdict is about that score, and says nothing against the video
             return "\n".join([*lines, *notes])
         doubt = f"but it has findings: {self.list_findings()}" if self.findings else "nothing speaks against it"
         verdict = [f"not ranked: {reason}" for reason in self.reasons] or [f"may be ranked: {doubt}"]

@@ -162,7 +162,8 @@ def _conclusion(report: Report, inspection: Inspection) -> str:
         return f"Little flicker, but {_LOW_CONSISTENCY} in {length}.{score}"
     if is_unexplained:
         return f"No fault found in {length}, but it ends unlike its start.{score}"
-    return f"Steady: no flicker, boiling or sticking texture, stutter, popping or drift found in {length}.{score}"
+    last = " or popping" if report.drift is None else ", popping or drift"
+    return f"Steady: no flicker, boiling or sticking texture, stutter{last} found in {length}.{score}"
 
 
 def _verdict_on_findings(report: Report) -> str:

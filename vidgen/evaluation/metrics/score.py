@@ -206,6 +206,7 @@ class Score:
         return replace(self, note=note if self.note is None else f"{self.note}; {note}")
 
 
+NO_WARPING_ERROR = "its warping error was not measured, which needs the metric warp_error and a source or a target"
 NO_TEXTURE = "the {} has no texture to divide by"
 """Why a video with this role has no relative warping error."""
 

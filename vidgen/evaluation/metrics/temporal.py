@@ -22,7 +22,7 @@ from flow.pixels import is_finite
 from flow.warp import forward_backward_occlusion, warp
 from vidgen.errors import InputError
 from vidgen.evaluation.metrics.quality import MAX_DECIBELS, decibels, detail, frame_mean, grid_share, local_variance, luma
-from vidgen.evaluation.metrics.score import METRICS, NO_TEXTURE, Score
+from vidgen.evaluation.metrics.score import METRICS, NO_TEXTURE, NO_WARPING_ERROR, Score
 from vidgen.media.imaging.cuts import CutRule
 
 Columns = dict[str, np.ndarray]
@@ -552,7 +552,7 @@ def _too_short(needed: int, length: int) -> str:
 def verdict(scores: dict[str, Score]) -> list[str]:
     """Reasons why this video should not be ranked by its warping error; empty if there are none."""
     if "warp_error@1" not in scores:
-        return ["its warping error was not measured, which needs the metric warp_error and a source or a target"]
+        return [NO_WARPING_ERROR]
     reasons = []
 
     def value(key: str) -> float:

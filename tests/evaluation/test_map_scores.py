@@ -150,6 +150,44 @@ def test_a_finding_has_the_place(kind, maps, flows):
     assert finding.worst_frame in (5, 6)
 
 
+# --- gates ----------------------------------------------------------------------------------------------------------------
+
+
+def test_a_gate_on_findings_needs_the_flow():
+    with pytest.raises(ConfigError, match="needs the footage"):
+        evaluate_maps(IDS, kind="labels", target=IDS, fail_on_findings=True)
+
+
+@pytest.mark.parametrize(("kind", "maps"), [("labels", IDS), ("depth", DEPTH), ("matte", ALPHA)], ids=["labels", "depth", "matte"])
+def test_a_gate_passes_a_cut_but_no_frames_that_cannot_be_followed(kind, maps, flows):
+    def unchecked(dark):
+        footage = FOOTAGE.copy()
+        footage[dark] = 0
+        return evaluate_maps(maps, kind=kind, source=footage, flow_files=flows, fail_on_findings=True).unchecked
+
+    assert not unchecked(np.s_[6:])
+    assert unchecked(np.s_[6::2]) == ["the search for flicker covers only 6 of 12 frames"]
+
+
+def test_two_depth_maps_are_too_few_to_pass_a_gate_on_flicker():
+    report = evaluate_maps(DEPTH[:2], kind="depth", source=FOOTAGE[:2], fail_on_findings=True)
+    assert report.faults == report.unchecked == ["the search for flicker covers only 0 of 2 frames"]
+
+
+def test_a_score_that_leaves_out_frames_passes_no_gate(flows):
+    maps = DEPTH.copy()
+    maps[8:] = np.nan
+    report = evaluate_maps(maps, kind="depth", source=FOOTAGE, flow_files=flows, fail_if=["opw>0.5"])
+    assert report.unchecked == ["opw covers only 8 of 12 frames"]
+
+
+def test_a_pooled_score_that_leaves_out_a_clip_passes_no_gate():
+    for name, maps in {"long": IDS, "short": IDS[:4]}.items():
+        write_frames(Path("maps", name), maps)
+    report = evaluate_maps("maps", kind="labels", target="maps", fail_if=["mvc8<0.9", "miou<0.9"])
+    assert report.faults == ["mvc8 covers only 0 of 4 frames of short"]
+
+
 # --- the command ----------------------------------------------------------------------------------------------------------
 
 

@@ -27,6 +27,8 @@ _MIN_MOVED_SHARE = 0.1
 """Of a map's total variation. If less would change, its outlines move by less than a pixel, and may stand still."""
 _MAX_FROZEN_CHANGE = 0.2
 """Of the change that the motion calls for."""
+_MIN_FOLLOWED_SHARE = 0.05
+"""Of a frame. With less, as at a cut, a pair of frames counts as not inspected."""
 _MAX_PAUSE_SECONDS = 0.5
 _HEAT_ROWS = 36
 _MAX_FINDINGS = 50
@@ -87,10 +89,12 @@ class MapFinder:
     Attributes:
         frozen: the share of frozen maps, among those that should change.
         is_blank: whether no map has shown anything so far.
+        inspected: the frames in which flicker could be looked for.
     """
 
     def __init__(self, clip: MapClip) -> None:
         self.frozen, self.is_blank = ClipMean(), True
+        self.inspected: set[int] = set()
         self._clip, self._index = clip, -1
         self._slack = max(1, round(_SLACK_SHARE * clip.maps.source.size[0]))
         self._spells: list[_Spell] = []
@@ -103,7 +107,9 @@ class MapFinder:
         self._index += 1
         self.is_blank &= not np.ptp(pair.first.values)
         is_frozen = self.frozen.add(self._is_frozen(pair))
-        if pair.flow is not None and is_frozen != 1:
+        if is_frozen == 1:
+            self.inspected |= {self._index, self._index + 1}
+        elif pair.flow is not None:
             is_followed = pair.is_visible & stays_inside(pair.flow, 0)
             finders: dict[str, Callable[[Pair, np.ndarray], None]]
             finders = {"labels": self._find_in_labels, "depth": self._find_in_depth, "matte": self._find_in_matte}
@@ -115,6 +121,11 @@ class MapFinder:
         spells = (spell for spell in self._spells if len(spell.frames) >= KINDS[spell.kind].min_frames)
         found = [spell.finding(self._clip.frame_rate, self._clip.num_frames) for spell in spells]
         return sorted(found, key=lambda finding: -(finding.spoiled or 0))[:_MAX_FINDINGS]
+
+    def _cover(self, is_compared: np.ndarray, num_frames: int = 2) -> None:
+        """Count the latest frames as inspected, if enough of their pixels were compared."""
+        if is_compared.mean() >= _MIN_FOLLOWED_SHARE:
+            self.inspected.update(range(self._index + 2 - num_frames, self._index + 2))
 
     def _note(self, kind: str, amount: float, mask: np.ndarray, label: str | None = None) -> None:
         frame, spell = self._index, self._latest.get((kind, label))
@@ -155,7 +166,8 @@ class MapFinder:
         maps = self._clip.maps
         assert isinstance(maps, LabelMaps)
         before, after = pair.first.values, warp(pair.second.values, pair.flow, cv2.INTER_NEAREST)
-        changes = is_followed & (before != after) & (before != IGNORED) & (after != IGNORED)
+        self._cover(is_compared := is_followed & (before != IGNORED) & (after != IGNORED))
+        changes = is_compared & (before != after)
         areas = count_classes(before) | count_classes(after)
         for class_, count in (count_classes(before[changes]) + count_classes(after[changes])).items():
             least = max(_MIN_CLASS_SHARE * areas[class_], _MIN_FRAME_SHARE * before.size)
@@ -166,6 +178,7 @@ class MapFinder:
 
     def _find_in_matte(self, pair: Pair, is_followed: np.ndarray) -> None:
         before, after = pair.first.values, pair.pulled_back(pair.second.values)
+        self._cover(is_followed)
         mask = is_followed & (self._beyond_slack(before, after) > _MIN_ALPHA_CHANGE)
         area = max(float(before.sum()), float(after.sum()))
         if mask.sum() > max(_MIN_MATTE_SHARE * area, _MIN_FRAME_SHARE * before.size):
@@ -176,11 +189,12 @@ class MapFinder:
         before, after = pair.first.values, pair.pulled_back(pair.second.values)
         extent = float(np.ptp(np.percentile(before[::4, ::4], (2, 98))))
         is_known = is_followed & (before != 0) & (after != 0)
-        change = is_known * (after - before) / (extent or math.inf)
+        change = np.where(is_known, (after - before) / (extent or math.inf), np.float32("nan"))
         last, self._last_pair, last_change, self._last_change = self._last_pair, pair, self._last_change, change
         if last is None or last.second is not pair.first:
             return
         next_change = last.pulled_back(change)
+        self._cover(np.isfinite(last_change + next_change), 3)
         swing = np.minimum(np.abs(last_change), np.abs(next_change)) * (last_change * next_change < 0)
         mask = swing > _MIN_DEPTH_CHANGE
         if mask.mean() > _MIN_DEPTH_AREA:

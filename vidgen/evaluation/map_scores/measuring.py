@@ -37,6 +37,7 @@ _METERS: dict[str, type[MapMeter]] = {"labels": LabelMeter, "depth": DepthMeter,
 _MAX_FROZEN_SHARE = 0.4
 """Maps that are only renewed in every other frame exceed it."""
 _MAX_ASPECT_DIFFERENCE = 0.02
+_FINDINGS = "the search for flicker"
 _WHY_NONE = {
     **{name: f"needs more than {length} frames" for name, length in WINDOWS.items()},
     "tcc": "the maps are smaller than its window of 11 pixels",
@@ -51,6 +52,7 @@ class MeasuredClip:
     Attributes:
         tallies: of the chosen scores, and of `frozen_maps`.
         class_names: of the classes in the tallies.
+        num_covered: for each score, and for the findings, how many frames have entered it.
     """
 
     clip: MapClip
@@ -60,6 +62,7 @@ class MeasuredClip:
     findings: list[Finding]
     remarks: list[str]
     is_blank: bool
+    num_covered: dict[str, int]
 
 
 def measure_clip(where: Any, options: MapOptions) -> MeasuredClip:
@@ -80,7 +83,21 @@ def _measure(clip: MapClip, engine: Engine | None) -> MeasuredClip:
     classes = {class_ for tally in tallies.values() if isinstance(tally, MeanIou) for class_ in tally.in_reference}
     names = {class_: clip.maps.name_of(class_) for class_ in classes} if isinstance(clip.maps, LabelMaps) else {}
     columns = {name: values for name, values in columns_of(rows).items() if name in chosen}
-    return MeasuredClip(clip, tallies, names, columns, finder.findings(), [*meter.remarks(), *_stretching(clip)], finder.is_blank)
+    remarks = [*meter.remarks(), *_stretching(clip)]
+    if finder.inspected and (num_left := clip.num_frames - len(finder.inspected)):
+        remarks.append(f"flicker could not be looked for in {num_left} maps, whose footage cannot be followed")
+    covered = {name: _num_covered(name, rows, clip) for name in chosen} | {_FINDINGS: len(finder.inspected)}
+    return MeasuredClip(clip, tallies, names, columns, finder.findings(), remarks, finder.is_blank, covered)
+
+
+def _num_covered(name: str, rows: Sequence[Mapping[str, float]], clip: MapClip) -> int:
+    """Count the frames that a score covers. Truth may be sparse on purpose, so a score against it covers a clip or does not."""
+    measured = {index for index, row in enumerate(rows) if math.isfinite(row.get(name, math.nan))}
+    if name == "frozen_maps":  # where nothing moves, nothing is frozen
+        return clip.num_frames
+    if "target" in MAP_METRICS[clip.options.kind][name].needs:
+        return clip.num_frames if measured else 0
+    return len(measured | {index - 1 for index in measured})
 
 
 def _stretching(clip: MapClip) -> list[str]:
@@ -116,10 +133,11 @@ def evaluate_maps(maps: Any, *, compare: Mapping[str, Any] | None = None, **opti
     gates = [Gate.parse(text) for text in settings.fail_if]
     engine = _create_engine(settings)
     opened = [(where, _open_clips(where, settings)) for where in (maps, *(compare or {}).values())]
-    report, *others = (
-        _report(where, {name: _measure(clip, engine) for name, clip in clips.items()}, settings, engine) for where, clips in opened
-    )
-    report, *others = (_gated(each, gates, settings) for each in (report, *others))
+    reports = []
+    for where, clips in opened:
+        measured = {name: _measure(clip, engine) for name, clip in clips.items()}
+        reports.append(_gated(_report(where, measured, settings, engine), measured, gates, settings))
+    report, *others = reports
     compared = dict(zip(compare or {}, others, strict=True))
     return report.compared_with(
         compared,
@@ -128,7 +146,7 @@ def evaluate_maps(maps: Any, *, compare: Mapping[str, Any] | None = None, **opti
     )
 
 
-def _gated(report: Report, gates: Sequence[Gate], settings: MapOptions) -> Report:
+def _gated(report: Report, clips: Mapping[str, MeasuredClip], gates: Sequence[Gate], settings: MapOptions) -> Report:
     missed = {gate: reason for gate in gates if (reason := gate.fault(report.metrics))}
     faults = list(missed.values())
     if gates or settings.fail_on_findings:  # frozen maps pass any gate on steadiness
@@ -136,7 +154,16 @@ def _gated(report: Report, gates: Sequence[Gate], settings: MapOptions) -> Repor
     if settings.fail_on_findings and report.findings:
         faults.append(f"found {report.list_findings()}")
     unchecked = [reason for gate, reason in missed.items() if gate.is_undecided(report.metrics)]
-    return report.model_copy(update={"faults": faults, "unchecked": unchecked})
+    passed = [gate.key for gate in gates if gate not in missed] + [_FINDINGS] * settings.fail_on_findings
+    gaps = [gap for check in dict.fromkeys(passed) if (gap := _gap(check, clips))]
+    return report.model_copy(update={"faults": faults + gaps, "unchecked": unchecked + gaps})
+
+
+def _gap(check: str, clips: Mapping[str, MeasuredClip]) -> str | None:
+    """Say which frames and clips a score, or the search for flicker, does not cover."""
+    counts = {name: (each.num_covered[check], each.clip.num_frames) for name, each in clips.items()}
+    parts = [f"{covered} of {total} frames{name and f' of {name}'}" for name, (covered, total) in counts.items() if covered < total]
+    return f"{check} covers only {paths.few(parts, 3)}" if parts else None
 
 
 def _differences(report: Report, other: Report) -> dict[str, Difference]:

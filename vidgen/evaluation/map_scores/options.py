@@ -112,6 +112,8 @@ class MapOptions:
             raise ConfigError(
                 "`fail_on_melting`: checks the objects of pictures, but these are maps", hint="use `fail_on_findings`"
             )
+        if self.fail_on_findings and "flow" not in self._at_hand():
+            raise ConfigError(f"`fail_on_findings`: flicker is found along the flow, which needs {_NEEDS['flow']}")
 
     def chosen_metrics(self) -> list[str]:
         """List the scores to measure.

@@ -165,6 +165,9 @@ class Browser:
         while self._num_documents == after:
             self._note(self._receive())
 
+    def download_to(self, folder: Path) -> None:
+        self.call("Page.setDownloadBehavior", behavior="allow", downloadPath=str(folder))
+
     def resize(self, width: int, height: int) -> None:
         self.call("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1, mobile=False)
 

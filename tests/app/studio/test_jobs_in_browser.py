@@ -38,6 +38,11 @@ class User:
         self.page, self.downloads, self.projects = page, folder / "downloads", folder / "projects"
         self.num_clicks = 0
 
+    def open(self, address: str) -> None:
+        self.page.open(address, width=WIDE[0], height=WIDE[1])
+        self.page.download_to(self.downloads)
+        reach(self.page, "start")
+
     def click(self, selector: str, across: float = 0.5, down: float = 0.5) -> None:
         element = f"document.querySelector({selector!r})"
         self.page.wait(f"!!{element}?.offsetParent && !{element}.matches(':disabled, [inert] *')")
@@ -82,9 +87,13 @@ class User:
         return self.downloaded(name)
 
     def downloaded(self, name: str) -> np.ndarray:
+        return frames_of(self.file(name))
+
+    def file(self, name: str) -> Path:
+        """Wait for a download."""
         until(lambda: is_downloaded(self.downloads / name) or self.page.ask("!!document.querySelector('#status.bad')"))
         assert (self.downloads / name).exists(), self.text("#status")
-        return frames_of(self.downloads / name)
+        return self.downloads / name
 
     def looks(self, name: str) -> None:
         """Check that nothing is wider than either window."""
@@ -112,9 +121,7 @@ def user(chromium: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> 
     chromium.complaints.clear()
     chromium.dialogs.clear()
     with serving(found.projects, tasks=[GenerateDrive]) as address:
-        chromium.open(address, width=WIDE[0], height=WIDE[1])
-        chromium.call("Page.setDownloadBehavior", behavior="allow", downloadPath=str(found.downloads))
-        reach(chromium, "start")
+        found.open(address)
         yield found
         chromium.open("about:blank")
     assert [text for text in chromium.complaints if "status of 400" not in text] == []  # refusals are shown in the page

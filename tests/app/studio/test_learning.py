@@ -1,6 +1,8 @@
 """What the studio makes of a clip with its correction."""
 
+import hashlib
 import json
+import shutil
 from pathlib import Path
 
 import numpy as np
@@ -61,14 +63,14 @@ def test_a_guessed_direction_is_doubted_until_it_is_swapped(client):
     assert (change["reasons"][0].endswith("two.mkv into one.mkv"), change["doubts"]) == (True, [])
 
 
-def test_what_training_would_refuse_is_said_before(client):
+def test_what_training_would_refuse_is_refused_at_once_and_leaves_nothing(client, folder):
     project = dropped(client, {"shot.mkv": clip("a.mkv")})
     assert "drop the corrected clip" in client.send("POST", f"/{project['id']}/change/learn", {}).json["error"]
     for corrected, problem in ((clip("b.mkv"), "nothing to learn"), (clip("c.mkv", FRAMES[:9], 0.5), "9")):
         file = client.send("POST", f"/{project['id']}/files", bundle({"graded.mkv": corrected})).json["id"]
-        client.send("POST", f"/{project['id']}/change", {"file": file})
-        found = change_of(client, project)["problem"]
+        found = client.send("POST", f"/{project['id']}/change", {"file": file}).json["error"]
         assert (problem in found, "shot.mkv" in found, "/" in found) == (True, True, False), found
+    assert (client.get(f"/{project['id']}").json, list((folder / project["id"] / "files").iterdir())) == (project, [])
     assert "not learned" in client.send("POST", f"/{project['id']}/change/apply", {"file": file}).json["error"]
 
 
@@ -81,7 +83,7 @@ def test_corrected_frames_are_told_from_thumbnails(client):
 
 
 @pytest.mark.long
-def test_a_stopped_training_of_a_pair_is_continued(client, folder, monkeypatch):
+def test_a_stopped_training_of_a_pair_is_continued_in_a_copy_of_its_project(client, folder, monkeypatch):
     name = dropped(client, {"clean.mkv": clip("a.mkv"), "noisy.mkv": clip("b.mkv", gain=0.5)})["id"]
     call = Job.call
 
@@ -95,6 +97,9 @@ def test_a_stopped_training_of_a_pair_is_continued(client, folder, monkeypatch):
         client.send("POST", f"/{name}/change/learn", {})
         until(lambda: client.get(f"/{name}").json["job"]["state"] == "stopped")
     shorten_trainings(monkeypatch)
+    shutil.copytree(folder / name, folder / "copy", copy_function=shutil.copyfile)  # with other times
+    shutil.rmtree(folder / name)
+    name = "copy"
     assert any("resuming from step 1 of 4" in line for line in finish(client, name, "change/learn", {})["job"]["lines"])
     assert not list((folder / name).rglob("checkpoints"))
 
@@ -121,7 +126,14 @@ def test_a_stored_change_opens_even_if_its_corrected_clip_was_deleted(client, fo
     (folder / project["id"] / "change.json").write_text(json.dumps(stored))
     assert client.get(f"/{project['id']}").json["has_change"]
     change = change_of(client, project)
-    assert (change["learned"], change["problem"]) == (learned, "file-1: no such video")
+    assert (change["learned"], change["problem"]) == ({**learned, "is_outdated": False}, "file-1: no such video")
+
+
+def test_a_stopped_training_that_is_named_by_times_is_found(client, folder):
+    project = dropped(client, {"clean.mkv": clip("a.mkv"), "noisy.mkv": clip("b.mkv", gain=0.5)})
+    sides = [(name, str((folder / project["id"] / "videos" / name).stat().st_mtime_ns)) for name in ("noisy.mkv", "clean.mkv")]
+    (folder / project["id"] / f".learning-{hashlib.sha256(str(sides).encode()).hexdigest()[:12]}").mkdir()
+    assert change_of(client, project)["is_stopped"]
 
 
 @pytest.mark.long

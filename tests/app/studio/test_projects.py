@@ -117,8 +117,8 @@ def test_a_project_is_listed_once_it_is_complete_and_a_killed_one_is_removed(tmp
 
 
 def test_a_video_that_another_process_still_writes_keeps_its_number(project: Project) -> None:
-    with durable.claim([project.films / "001.mov"]), project.new_video() as path:
-        assert path.name == "002.mp4"
+    with durable.claim([project.films / "001.mov"]):
+        assert project.new_video().name == "002.mp4"
 
 
 @pytest.mark.parametrize("folder", ["/home/zoë/clip/studio/clip/", "C:\\Users\\Zoë\\clip\\", "/" + "long name " * 30 + "/clip/"])

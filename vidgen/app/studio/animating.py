@@ -126,12 +126,12 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
     def save(name: str) -> dict[str, Any]:
         project = studio.projects.get(name)
         clip = studio.clip_of(project)
-        loop = Loop.read(project.loop)
+        content, loop = project.content(), Loop.read(project.loop)
 
         def work(job: Job) -> None:
             with (
                 _in_plain_words(),
-                new_result(project, job, "loop", before="clip" if loop.aspect is None else None) as (out, record),
+                new_result(project, job, "loop", before="clip" if loop.aspect is None else None, content=content) as (out, record),
             ):
                 plan = _Plan(project, _photo(clip, largest_side(clip.size)), loop)
                 job.call([*record(["animate", clip.path, "--loop", *plan.options(out), "-o"]), out])

@@ -158,6 +158,7 @@ def _add_projects(app: FastAPI, studio: Studio) -> None:
             described["pixel"] = width / clip.size[1]
         job, edits = studio.jobs.get(project.id), Edits.read(project.edits).model_dump()
         work = None if job is None else job.describe()  # first, so that the files of a finished job are listed
+        videos = reels.describe_reels(project)
         return described | {
             "painted": sorted(project.painted()),
             "layers": sorted(project.painted("layers")),
@@ -165,16 +166,21 @@ def _add_projects(app: FastAPI, studio: Studio) -> None:
             "matte": edits["matte"],
             "background": edits["background"],
             "loop": Loop.read(project.loop).model_dump(),
-            "reels": reels.describe_reels(project),
+            "reels": videos,
             "arrows": Arrows.read(project.arrows).arrows,
-            "versions": {path.stem: version_of(path) for path in (project.edits, project.arrows, project.loop)},
+            "versions": project.versions(),
             "spread": project.labels.is_file(),
             "has_change": project.change.is_file(),
             "learned": bool(project.manifests),
             "films": [path.name for path in project.videos()],
-            "outdated": details.saved is not None and details.saved != project.content(),
+            "outdated": next((reel["is_outdated"] for reel in reversed(videos) if reel.get("kind") in ("edit", "loop")), False),
             "job": work,
         }
+
+    @app.get("/api/projects/{name}/versions")
+    def read_versions(name: str) -> dict[str, str]:
+        """A page that knows other ones shows something else than the project holds."""
+        return studio.projects.get(name).versions()
 
     @app.get("/api/projects/{name}/job")
     def describe_job(name: str) -> dict[str, Any] | None:

@@ -37,11 +37,13 @@ class Learned(Document):
         number: its name in the project's `models`.
         method: `pairs`, or the one that `vidgen keyframes` chose.
         comparison: as `vidgen train` reports it, but without the picture.
+        is_outdated: whether other corrections were dropped since.
     """
 
     number: int = Field(ge=1)
     method: str = "pairs"
     comparison: dict[str, Any] | None = None
+    is_outdated: bool = False
 
 
 class Change(Document):
@@ -73,6 +75,12 @@ class Change(Document):
     def swapped(self) -> Change:
         """Return the change in the other direction."""
         return Change(source=self.target, target=self.source, learned=self.learned_backward, learned_backward=self.learned)
+
+    def with_models_of(self, earlier: Change) -> Change:
+        """Return it with the models of the change that it replaces."""
+        alike = earlier if earlier.source == self.source else earlier.swapped()
+        models = {"learned": alike.learned, "learned_backward": alike.learned_backward}
+        return self.model_copy(update={name: one and one.model_copy(update={"is_outdated": True}) for name, one in models.items()})
 
     def save(self, project: Project) -> None:
         """Write `change.json`."""

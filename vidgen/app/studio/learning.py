@@ -74,10 +74,16 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
 
     @app.post("/api/projects/{name}/change")
     def set_corrected(name: str, body: GivenFile) -> dict[str, Any]:
-        """Take a file as the corrected version of the project's clip, or as its corrected frames."""
+        """Take a file as the corrected version of the project's clip, or as its corrected frames, if training accepts it."""
         project = studio.projects.get(name)
         studio.jobs.check_idle(project.id)
-        change_to(project, body.file, studio.clip_of(project).num_frames).save(project)
+        with project.trying(body.file), studio.waiting():
+            change = change_to(project, body.file, studio.clip_of(project).num_frames)
+            try:
+                _examined(project, change)
+            except VidgenError as error:
+                raise InputError(_with_short_names(describe_failure(error), project)) from error
+            change.with_models_of(Change.of(project)).save(project)
         return {}
 
     @app.post("/api/projects/{name}/change/swap")
@@ -159,9 +165,20 @@ def _threads(studio: Studio) -> list[Word]:
 
 
 def _run_folder(project: Project, change: Change) -> Path:
-    """Return where a stopped training of a change waits."""
-    pair = hashlib.sha256(str([(side.name, version_of(side)) for side in _sides(project, change)]).encode()).hexdigest()
-    return project.folder / f"{_UNFINISHED}{pair[:12]}"
+    """Return where a stopped training of a change waits. Earlier versions named it by times, which copying changes."""
+
+    def named(sides: list[tuple[str, object]]) -> Path:
+        return project.folder / f"{_UNFINISHED}{hashlib.sha256(str(sides).encode()).hexdigest()[:12]}"
+
+    sides = _sides(project, change)
+    folder = named([(side.relative_to(project.folder).as_posix(), _num_bytes(side)) for side in sides])
+    if (earlier := named([(side.name, version_of(side)) for side in sides])).exists() and not folder.exists():
+        durable.operations.replace(earlier, folder)
+    return folder
+
+
+def _num_bytes(clip: Path) -> int:
+    return sum(file.stat().st_size for file in open_source(clip).paths)
 
 
 def _learn_from_pair(studio: Studio, project: Project, job: Job, change: Change, command: list[Word]) -> None:

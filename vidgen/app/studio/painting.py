@@ -12,7 +12,7 @@ from pydantic import Field
 
 from vidgen.app.studio.edits import Document
 from vidgen.app.studio.loops import BRUSHES, DEPTH_BRUSHES
-from vidgen.app.studio.projects import UNKNOWN, MapKind, canvas_size, is_saved, read_map, reduced, save_painted
+from vidgen.app.studio.projects import MAP_ROUTES, UNKNOWN, canvas_size, is_saved, read_map, reduced, save_painted
 from vidgen.app.studio.reels import frame_response
 from vidgen.app.studio.state import Studio
 from vidgen.app.studio.uploads import received
@@ -23,8 +23,6 @@ from vidgen.media.imaging import conditions
 
 _UNSURE = 128
 """Confidence of 0..255 below which a pixel's class counts as a guess."""
-_STORED_AS: dict[str, MapKind] = {"maps": "painted", "layers": "layers", "motion": "motion", "depth": "depth"}
-"""The kinds of painted maps, by the word in their route."""
 
 
 class Clicks(Document):
@@ -67,7 +65,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         """Ids of a frame, one byte per pixel: painted, otherwise spread, otherwise empty. The header X-Map states which."""
         project = studio.projects.get(name)
         size = canvas_size(studio.clip_of(project).size)
-        kind = _STORED_AS[request.url.path.split("/")[-2]]
+        kind = MAP_ROUTES[request.url.path.split("/")[-2]]
         painted = project.painted(kind).get(index)
         if painted is not None:
             ids, origin = read_map(painted, size), "painted"
@@ -98,7 +96,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         """
         project = studio.projects.get(name)
         clip = studio.clip_of(project)
-        stored = _STORED_AS[kind]
+        stored = MAP_ROUTES[kind]
         clip.check(index)
         height, width = canvas_size(clip.size)
         async with received(request) as uploaded:

@@ -94,18 +94,18 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
     def save_video(name: str, over: bool = False) -> dict[str, Any]:
         """Render all edits: with `over` into the clip, as the previews do; otherwise from the model alone."""
         project = studio.projects.get(name)
-        edits = Edits.read(project.edits)
+        content, edits = project.content(), Edits.read(project.edits)
         needs_model = edits.to_edit(project).repaint is not None or not over
         own_editor = studio.open_editor(project, with_model=needs_model, with_clip=over)
         command = edit_command(project, edits, own_editor.scene.num_frames) if over else []
         suffix = suffix_for(studio.clip_of(project).path) if over else ".mp4"
-        basis = project.content() if command is None else project.tracks()
+        basis = content if command is None else project.tracks()
 
         def work(job: Job) -> None:
             # The editor of the previews already has the clean plate, which takes most of the time.
             with (
                 nullcontext(own_editor) if needs_model else studio.borrowed_editor(project, "frames") as editor,
-                new_result(project, job, "edit", suffix, basis=basis) as (out, record),
+                new_result(project, job, "edit", suffix, basis=basis, content=content) as (out, record),
             ):
                 record(["studio", project.folder, "--render"] if command is None else command)
                 edit = edits.for_frames(project, editor) if over else edits.to_edit(project)
@@ -120,12 +120,12 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         project = studio.projects.get(name)
         if not project.labels.is_file():
             raise InputError("select an object and track it first")
+        fields = {"content": project.content(), "basis": project.tracks(), "settings": body.model_dump()}
         command = layer_command(project, body.layer, body.objects, Edits.read(project.edits))
-
         suffix = {"cutout": ".mov", "matte": ".mp4"}.get(body.layer) or suffix_for(studio.clip_of(project).path)
 
         def work(job: Job) -> None:
-            run_command(project, job, body.layer, command, suffix, basis=project.tracks())
+            run_command(project, job, body.layer, command, suffix, **fields)
 
         return studio.jobs.start(project.id, "film", work)
 

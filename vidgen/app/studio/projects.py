@@ -52,6 +52,8 @@ _FileName = Annotated[str, Field(pattern=r"^[^/\\:.][^/\\:]*$")]
 
 MapKind = Literal["painted", "layers", "motion", "depth"]
 """Painted frames say what the clip shows, and layers are painted over the result. The others are strokes on a photo."""
+MAP_ROUTES: dict[str, MapKind] = {"maps": "painted", "layers": "layers", "motion": "motion", "depth": "depth"}
+"""The kinds of painted maps, by the word in their route."""
 
 
 class PaintClass(BaseModel):
@@ -91,7 +93,7 @@ class Details(BaseModel):
     doubts: list[int] = Field(default_factory=list)
     """Frames whose labels should be checked."""
     saved: str | None = None
-    """`Project.content` at the start of the latest video."""
+    """`Project.content` of the edits and loops that do not record their own."""
     videos: list[_FileName] = Field(default_factory=list)
     """Files in `videos/`, if several were dropped in place of one clip."""
     further: list[str] = Field(default_factory=list)
@@ -206,6 +208,18 @@ class Project:
             return self.files / name
         raise InputError(f"{name[:80]}: no such file in this project")
 
+    @contextmanager
+    def trying(self, file: str) -> Iterator[None]:
+        """Remove one of its `files` again if the first use of it fails."""
+        path, is_new = self.file(file), file not in self.details().further
+        try:
+            yield
+        except BaseException:
+            if is_new:
+                self.update(further=[other for other in self.details().further if other != file])
+                shutil.rmtree(path.parent, ignore_errors=True)
+            raise
+
     @property
     def labels(self) -> Path:
         """Label maps of the whole clip."""
@@ -283,20 +297,16 @@ class Project:
         """Saved videos of any format, the latest last."""
         return sorted((path for path in self.films.glob("*.*") if _SAVED.fullmatch(path.name)), key=lambda path: int(path.stem))
 
-    @contextmanager
-    def new_video(self, suffix: str = ".mp4", *, shows_edits: bool = True) -> Iterator[Path]:
-        """The path of the next video; once one that shows the edits is written, the project records what it shows."""
+    def new_video(self, suffix: str = ".mp4") -> Path:
+        """The path of the next video."""
         self.films.mkdir(exist_ok=True)
-        content, last = self.content(), max((int(path.stem) for path in self.saved_files()), default=0)
-        number = last + 1
+        number = 1 + max((int(path.stem) for path in self.saved_files()), default=0)
         while any(map(durable.holder, self.films.glob(f".{number:03d}.*.lock"))):  # by a command that outlived its studio
             number += 1
         path = self.films / f"{number:03d}{suffix}"
         for leftover in self.films.glob(f"{path.stem}.*"):  # of an attempt that failed
             leftover.unlink()
-        yield path
-        if shows_edits:
-            self.update(saved=content)
+        return path
 
     def content(self) -> str:
         """A fingerprint of all that a saved video depends on."""
@@ -318,6 +328,12 @@ class Project:
     def version(self, frame: int, kind: MapKind = "painted") -> str:
         """A value that changes whenever the painted frame does."""
         return version_of(self.painted_path(frame, kind))
+
+    def versions(self) -> dict[str, str]:
+        """The version of the clip and of every file that a page can change, by the route that saves it."""
+        files = {"clip": self.clip or self.folder, **{path.stem: path for path in (self.edits, self.arrows, self.loop)}}
+        files |= {f"{route}/{frame}": path for route, kind in MAP_ROUTES.items() for frame, path in self.painted(kind).items()}
+        return {route: version_of(path) for route, path in files.items()}
 
     def table(self) -> LabelTable:
         """The classes of the palette, stored by their number."""

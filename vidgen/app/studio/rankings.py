@@ -82,10 +82,13 @@ class Checks:
         return {name: reel.title if titles.count(reel.title) == 1 else reel.path.name for name, reel in reels.items()}
 
     def conclusion(self, reports: Mapping[str, Report]) -> str:
-        """Compare `ranked` reports in a sentence."""
+        """Compare `ranked` reports in a sentence, and name those that have no place."""
         titled = dict(zip(self.titles(reports).values(), reports.values(), strict=True))
         if (first := next(iter(titled.values()))).maps is None:
-            return VideoRanking(titled).conclusion()
+            reasons = {name: report.all_scores()[STEADINESS].reason for name, report in titled.items() if report.steadiness is None}
+            return " ".join(
+                [VideoRanking(titled).conclusion(), *(f"{name} is not ranked: {why}." for name, why in reasons.items())]
+            )
         key, ranking = main_score(first), rank(titled)
         best = (
             [f"{order[0]} has the best {key.upper()}; {first.metrics[key].better}er is better."]

@@ -95,7 +95,8 @@ def find_reel(project: Project, name: str) -> Reel:
 
 def describe_reels(project: Project) -> list[dict[str, Any]]:
     """For the page; a result that cannot be read is left out."""
-    current = {None, project.content(), project.tracks()}
+    content = project.content()
+    current = {None, content, project.tracks()}
     described = []
     for name, reel in reels_of(project).items():
         version = version_of(reel.path)
@@ -114,6 +115,7 @@ def describe_reels(project: Project) -> list[dict[str, Any]]:
                 "download": reel.result.download_name,
                 "command": reel.result.command_line,
                 "is_current": record.basis in current,
+                "is_outdated": reel.result.content not in (None, content),
                 "companions": [path.name for path in companions_of(reel.result)],
             }
     return described

@@ -59,6 +59,8 @@ class ResultRecord(BaseModel):
     """The video that it was made from; see `vidgen.app.studio.reels`."""
     basis: str | None = None
     """If the command reads files that can change: the project's `content` or `tracks` at that time."""
+    content: str | None = None
+    """If it shows the project's edits or its loop: the project's `content` before those were read."""
     settings: dict[str, Any] = Field(default_factory=dict)
 
 
@@ -80,6 +82,11 @@ class SavedResult:
             return ResultRecord.model_validate_json(self.path.with_suffix(_RECORD_SUFFIX).read_bytes())
         except OSError, ValidationError:
             return ResultRecord()
+
+    @property
+    def content(self) -> str | None:
+        """That of its record. Earlier versions kept one for all edits and loops of a project."""
+        return self.record.content or (self.project.details().saved if self.record.kind in ("edit", "loop") else None)
 
     @property
     def title(self) -> str:
@@ -137,15 +144,15 @@ def new_result(
         the path to write, and a function that records the command, and returns it with the job's `consent`. Call it first, so that
         no video is ever seen without it.
     """
-    with project.new_video(suffix, shows_edits=kind in ("edit", "loop")) as path:
+    path = project.new_video(suffix)
 
-        def record(command: Command) -> Command:
-            command = [*command[:-1], *job.consent, command[-1]] if command and kind != "labels" else command
-            words = [_relative(word, project) if isinstance(word, Path) else word for word in command]
-            durable.write_json(path.with_suffix(_RECORD_SUFFIX), ResultRecord(kind=kind, command=words, **fields).model_dump())
-            return command
+    def record(command: Command) -> Command:
+        command = [*command[:-1], *job.consent, command[-1]] if command and kind != "labels" else command
+        words = [_relative(word, project) if isinstance(word, Path) else word for word in command]
+        durable.write_json(path.with_suffix(_RECORD_SUFFIX), ResultRecord(kind=kind, command=words, **fields).model_dump())
+        return command
 
-        yield path, record
+    yield path, record
     job.result = {**job.result, "video": path.stem}
 
 

@@ -1,5 +1,6 @@
 // The Animate mode: switches, clicks, words, arrows and brushes steer the motion of a photo, whose loop plays on the canvas.
 
+import { downloadMade } from "./downloads.js";
 import { choose, send, takeDrops } from "./files.js";
 import { Snapshots } from "./grid.js";
 import { begin } from "./jobs.js";
@@ -9,9 +10,9 @@ import { Refusal, post } from "./server.js";
 import { unmount } from "./timeline.js";
 import { $, busy, capitalized, coalesced, guarded, make, markChoice, onChoice, say, swatch } from "./ui.js";
 import { dot, outlined, spotlight } from "./view.js";
-import { downloadFrom, watch } from "./watch.js";
+import { watch } from "./watch.js";
 import { offerWipe, setWipe } from "./wipe.js";
-import { chooseTool, isWorking, readMap, route, saver, state, view } from "./workspace.js";
+import { chooseTool, confirmSaved, isWorking, readMap, route, saver, state, view } from "./workspace.js";
 
 const BRUSHES = [{ name: "Stays still", color: [229, 72, 77] }, { name: "Moves", color: [47, 191, 113] }, { name: "Sways", color: [240, 180, 41] }];
 const GROUPS = { sky: "Sky", water: "Water", wind: "Wind", flames: "Flames", smoke: "Smoke and steam", light: "Light", boats: "Floating things", breath: "Breathing" };
@@ -90,8 +91,8 @@ function showSettings() {
 }
 
 function gifButton({ side, width, height, weight }) {
-  const download = () => downloadFrom(`loop/gif?side=${side}`, `${state.project.id}-${side}.gif`);
-  const onclick = guarded(() => busy("Saving the GIF", saver.flush().then(download)));
+  const download = () => downloadMade(route(`loop/gif?side=${side}`), `${state.project.id}-${side}.gif`);
+  const onclick = guarded(() => busy("Saving the GIF", confirmSaved().then(download)));
   return make("button", { onclick }, `${width} × ${height}`, make("small", {}, `about ${weight}`));
 }
 

@@ -3,6 +3,7 @@
 import { animate } from "./animate.js";
 import { check } from "./check.js";
 import { depth } from "./depth.js";
+import { download } from "./downloads.js";
 import { draw } from "./draw.js";
 import { edit } from "./edit.js";
 import { UNKNOWN } from "./grid.js";
@@ -15,7 +16,7 @@ import "./shortcuts.js";
 import { start } from "./start.js";
 import { street } from "./street.js";
 import { $, all, guarded, say } from "./ui.js";
-import { chooseTool, enter, isWorking, modes, offers, refresh, rename, revisit, route, saver, showGhosts, snap, state, tools, view } from "./workspace.js";
+import { chooseTool, confirmSaved, enter, isWorking, modes, offers, refresh, rename, revisit, route, saver, showGhosts, snap, state, tools, view } from "./workspace.js";
 
 Object.assign(modes, { start, select, edit, animate, depth, loop, street, learn, check, result, draw });
 
@@ -30,7 +31,6 @@ addEventListener("updated", () => {
     tab.hidden = !(tab.dataset.mode in offered) && modes[tab.dataset.mode] !== mode;
     tab.disabled = !offered[tab.dataset.mode];
   }
-  $("archive").href = route("archive");
   const missed = Object.entries(project.overlooked).map(([name, runs]) => {
     const frames = runs.map(([first, last]) => (first === last ? first : `${first}–${last}`)).join(", ");
     return `Check frames ${frames}: they show a person or a vehicle for which “${name}” was not found.`;
@@ -63,6 +63,11 @@ $("clear").onclick = () => tools.grid && tools.step(() => tools.grid.ids.fill(UN
 $("help").onclick = () => $("shortcuts").showModal();
 $("home").onclick = guarded(() => enter("start"));
 $("save").onclick = guarded(() => state.mode.save());
+$("archive").onclick = guarded(async () => {
+  const [path, name] = [route("archive"), `${state.project.id}.zip`];
+  await confirmSaved();
+  await download(path, name);
+});
 $("title").onclick = guarded(() => rename(state.project.id, state.project.name));
 
 addEventListener("reconnected", guarded(async () => {

@@ -1,12 +1,13 @@
 // The Check mode: how steady each video is, its findings on the timeline, and the fix for flicker.
 
+import { downloadMade } from "./downloads.js";
 import { choose as chooseFiles, send, takeDrops } from "./files.js";
 import { begin } from "./jobs.js";
 import { post, read } from "./server.js";
 import { play, position, seek } from "./timeline.js";
 import { $, busy, capitalized, guarded, make, markChoice, onChoice } from "./ui.js";
 import { spotlight } from "./view.js";
-import { downloadFrom, showCommand, watchVideo, watching } from "./watch.js";
+import { showCommand, watchVideo, watching } from "./watch.js";
 import { setWipe } from "./wipe.js";
 import { announce, canBeChecked, enter, isWorking, reelOf, refresh, route, state, view } from "./workspace.js";
 
@@ -25,7 +26,8 @@ const kindOf = ({ id }) => checks.subjects[id]?.kind;
 const isReady = ({ id }) => !checks.subjects[id]?.lacks;
 const rankingOf = (reel) => checks.rankings[kindOf(reel)];
 const points = (video) => video?.score ?? "–";
-const candidates = () => state.project.reels.filter(canBeChecked);
+const isRanked = ({ id }) => id.startsWith("video-"); // or else the ranking says why not
+const candidates = () => state.project.reels.filter((reel) => isRanked(reel) || canBeChecked(reel));
 
 async function spot(finding) {
   spotted = finding;
@@ -69,6 +71,7 @@ function showScore() {
   const score = found && make("b", { className: found.findings.length ? "" : "steady" }, points(found));
   const before = earlier ? [make("b", { className: "earlier" }, points(earlier)), "→"] : [];
   $("score").replaceChildren(...(found?.score ? [...before, score, found.unit] : []));
+  $("checked").textContent = `Is “${chosen.title}” steady?`;
   $("conclusion").textContent = found?.conclusion.replace(/ Steadiness \d+ of 100\./, "") ?? "";
   $("measure").hidden = Boolean(found) || !isReady(chosen);
   $("fix").hidden = !found?.findings.some(({ remedy }) => remedy);
@@ -119,15 +122,17 @@ function choose(reel) {
 // Checks the chosen video, all of its kind that were dropped with it, and those whose scores no longer compare.
 function measure() {
   if (state.mode !== check || isWorking() || !chosen || !isReady(chosen)) return;
-  const isWanted = (reel) => reel.id === chosen.id || (reel.id.startsWith("video-") && kindOf(reel) === kindOf(chosen));
+  const isWanted = (reel) => reel.id === chosen.id || (isRanked(reel) && kindOf(reel) === kindOf(chosen));
   const due = candidates().filter((reel) => isWanted(reel) && isReady(reel) && !checkOf(reel.id)).map(({ id }) => id);
   const videos = [...due, ...checks.outdated];
   return videos.length && begin("checks", { videos });
 }
 
-// Of several videos, maps come before their footage, and the best before the others.
+// The dropped clip, or the latest that was made of a photo or of label maps. Of several videos, maps come before their footage, and
+// the best before the others.
 function firstShown(kind) {
-  if (!state.project.videos.length) return candidates().findLast(({ id }) => !id.startsWith("file-"));
+  const own = candidates().filter(({ id }) => !id.startsWith("file-"));
+  if (!state.project.videos.length) return own.find(({ id, has_maps: hasMaps }) => id === "clip" && !hasMaps) ?? own.at(-1);
   const reels = [...checks.videos.map(({ id }) => reelOf(id)), ...candidates()].filter(Boolean);
   return reels.find((reel) => (kind ? kindOf(reel) === kind : kindOf(reel) !== "pictures")) ?? reels[0];
 }
@@ -178,7 +183,7 @@ export const check = {
 };
 
 const takeFootage = async (files) => tell("footage", { file: await send(route("files"), files) });
-const saveScores = (file) => guarded(() => busy("Saving", downloadFrom(`${file}?kind=${kindOf(chosen)}`, `${state.project.id}-${file}`)));
+const saveScores = (file) => guarded(() => busy("Saving", downloadMade(route(`${file}?kind=${kindOf(chosen)}`), `${state.project.id}-${file}`)));
 
 onChoice($("kinds"), (kind) => tell(`checks/${chosen.id}/kind`, { kind }));
 $("footage").onclick = () => chooseFiles($("footage-file"), takeFootage);

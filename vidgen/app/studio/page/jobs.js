@@ -2,7 +2,7 @@
 
 import { ask, post, read } from "./server.js";
 import { $, all, busy, capitalized, coalesced, guarded, say, sleep } from "./ui.js";
-import { announce, enter, isWorking, refresh, route, saver, state } from "./workspace.js";
+import { announce, confirmSaved, enter, isWorking, refresh, route, state } from "./workspace.js";
 
 const POLL_MS = 400;
 const FILE_NAME = /( in| of| at)? (\/|\w:\\|\S+\.\w{3}).*/; // at the end of what a command reports
@@ -89,7 +89,7 @@ const ENDINGS = {
   },
   async film({ video }) {
     await enter("result", video);
-    state.mode.save();
+    await state.mode.save();
   },
 };
 
@@ -126,8 +126,7 @@ async function showSample() {
 export const begin = guarded(async (path, json) => {
   const { project } = state;
   const start = async () => {
-    await state.mode.pending;
-    await saver.flush();
+    await confirmSaved();
     say("");
     project.job = await post(`api/projects/${project.id}/${path}`, json);
     if (project === state.project) startFollowing();

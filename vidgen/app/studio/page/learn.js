@@ -1,5 +1,6 @@
 // The Learn mode: a clip and its correction, the training of a model on them, and that model on other clips.
 
+import { download } from "./downloads.js";
 import { choose, send, takeDrops } from "./files.js";
 import { begin, progressOf, stageOf } from "./jobs.js";
 import { post, read } from "./server.js";
@@ -34,7 +35,8 @@ function showSides() {
   $("side-after").replaceChildren(...content(corrected));
 }
 
-function gainOf({ comparison }) {
+function gainOf({ comparison, is_outdated: isOutdated }) {
+  if (isOutdated) return "This model was learned from the earlier corrections. Learn again to use the new ones.";
   if (!comparison) return "The whole clip now has your correction. Drag the slider to compare.";
   const { input_psnr: before, result_psnr: after, lacks_gain: lacksGain, pairs, held_out: isHeldOut } = comparison;
   const frames = `${pairs} frame${pairs > 1 ? "s" : ""} that it ${isHeldOut ? "did not learn" : "learned"} from`;
@@ -47,9 +49,8 @@ function showLearned() {
   $("learned").hidden = !learned;
   if (!learned) return;
   $("gain").textContent = gainOf(learned);
-  $("comparison").hidden = !learned.comparison;
+  $("comparison").hidden = !learned.comparison || learned.is_outdated;
   if (learned.comparison) $("comparison").href = $("comparison").firstChild.src = route(`change/comparison?model=${learned.number}`);
-  Object.assign($("model"), { href: route(`change/model?model=${learned.number}`), download: `${state.project.id}.safetensors` });
 }
 
 function showControls() {
@@ -63,7 +64,7 @@ function showControls() {
   $("corrected").classList.toggle("small", Boolean(change?.source));
   $("training").hidden = !change?.source || Boolean(change.problem);
   $("learn-change").textContent = change?.is_stopped ? "Continue learning" : change?.learned ? "Learn again" : "Learn the change";
-  $("learn-change").classList.toggle("primary", !change?.learned);
+  $("learn-change").classList.toggle("primary", !change?.learned || change.learned.is_outdated);
   $("change-progress").hidden = !isLearning;
   const progress = isLearning ? progressOf(job) : null;
   const isOnlyBackward = change?.learned_backward && !change.learned;
@@ -126,7 +127,7 @@ export const learn = {
 };
 
 async function takeCorrected(files) {
-  await post(route("change"), { file: await send(route("files"), files) });
+  await busy("Comparing the clips", post(route("change"), { file: await send(route("files"), files) }));
   await load();
 }
 
@@ -134,6 +135,7 @@ const takeAnother = async (files) => begin("change/apply", { file: await send(ro
 
 addEventListener("updated", showControls);
 $("side-before").onclick = $("side-after").onclick = guarded(watchSides);
+$("model").onclick = guarded(() => download(route("change/model"), `${state.project.id}.safetensors`));
 $("swap").onclick = guarded(() => post(route("change/swap")).then(() => load()));
 $("learn-change").onclick = () => begin("change/learn", { minutes: Number($("change-minutes").value) });
 $("corrected").onclick = () => choose($("corrected-file"), takeCorrected);

@@ -16,7 +16,6 @@ export const result = {
   async enter(video) {
     await refresh();
     if (state.mode !== result) return;
-    $("outdated").hidden = !state.project.outdated;
     await show(savedReels().find(({ id }) => id === video) ?? savedReels().at(-1));
   },
   finished: ({ result: { video } }) => result.enter(video),

@@ -6,6 +6,8 @@ const SAVE_AFTER_MS = 400;
 const RETRY_MS = 1000;
 export const NO_ANSWER = "The studio does not answer. Is it still running in the terminal?";
 
+const CHANGED_ELSEWHERE = "The project was changed in another tab. Reload the page to see the changes.";
+
 export class Refusal extends Error {} // an error that the server explained
 
 export async function ask(path, { method = "GET", json, body } = {}) {
@@ -60,6 +62,7 @@ export class Saver {
     this.versions = new Map();
     this.waiting = new Map();
     this.unanswered = new Map();
+    this.refusals = new Map(); // of documents that the page still shows as they were refused
     this.timer = null;
     this.last = Promise.resolve();
   }
@@ -68,13 +71,36 @@ export class Saver {
     return !this.waiting.size && !this.unanswered.size;
   }
 
+  // Notes that the page shows this version of a document.
+  loaded(path, version) {
+    this.versions.set(path, version);
+    this.refusals.delete(path);
+  }
+
+  // Begins with the versions of a project's documents, whose paths share a prefix.
+  open(prefix, versions) {
+    Object.assign(this, { prefix, versions: new Map(), refusals: new Map() });
+    for (const [name, version] of Object.entries(versions)) this.loaded(prefix + name, version);
+  }
+
+  // Saves, and fails unless the server then holds just what the page shows.
+  confirm() {
+    return this.flush(async () => {
+      const stored = await read(`${this.prefix}versions`);
+      const names = [...Object.keys(stored), ...[...this.versions.keys()].map((path) => path.slice(this.prefix.length))];
+      if (names.some((name) => (stored[name] ?? "0") !== (this.versions.get(this.prefix + name) ?? "0"))) throw new Error(CHANGED_ELSEWHERE);
+      for (const refusal of this.refusals.values()) throw refusal;
+    });
+  }
+
   // `content()` gives the options of the request, `saved(answer)` gets the answer.
   plan(path, content, saved = () => {}) {
     this.waiting.set(path, { content, saved });
     this.timer ??= setTimeout(guarded(() => this.flush()), SAVE_AFTER_MS);
   }
 
-  flush() {
+  // Nothing else is saved until `check()` has ended.
+  flush(check) {
     clearTimeout(this.timer);
     this.timer = null;
     const former = this.last;
@@ -84,6 +110,7 @@ export class Saver {
       for (const path of [...this.waiting.keys()]) results.push(await this.send(path).catch((error) => error));
       const error = results.find((result) => result instanceof Error);
       if (error) throw error;
+      await check?.();
     })();
     return this.last;
   }
@@ -98,8 +125,10 @@ export class Saver {
       document.saved(await this.put(path, structuredClone(document.content())));
       if (earlier) say("Saved.");
     } catch (error) {
-      if (error instanceof Refusal) this.unanswered.delete(path);
-      else {
+      if (error instanceof Refusal) {
+        this.unanswered.delete(path);
+        this.refusals.set(path, error);
+      } else {
         if (!this.waiting.has(path)) this.waiting.set(path, document);
         this.timer ??= setTimeout(guarded(() => this.flush()), 5 * SAVE_AFTER_MS);
       }
@@ -111,7 +140,7 @@ export class Saver {
     this.unanswered.set(path, options);
     const query = new URLSearchParams({ version: this.versions.get(path) ?? "0" });
     const answer = await (await ask(`${path}?${query}`, { method: "PUT", ...options })).json();
-    this.versions.set(path, answer.version);
+    this.loaded(path, answer.version);
     this.unanswered.delete(path);
     return answer;
   }

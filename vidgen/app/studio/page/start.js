@@ -1,5 +1,6 @@
 // The start page: the drop zone, examples, projects, and commands with their results.
 
+import { download } from "./downloads.js";
 import { choose, send, takeDrops } from "./files.js";
 import { showForm } from "./forms.js";
 import { follow } from "./jobs.js";
@@ -37,7 +38,11 @@ function commandCard(command) {
 function resultCard(name) {
   const src = `api/pictures/${name}`;
   const shown = name.endsWith(".mp4") ? make("video", { src, muted: true, loop: true, autoplay: true }) : make("img", { src, alt: name });
-  return make("a", { href: src, download: name, title: `Download ${name}` }, shown);
+  const onclick = guarded((event) => {
+    event.preventDefault();
+    return download(src, name);
+  });
+  return make("a", { href: src, download: name, title: `Download ${name}`, onclick }, shown);
 }
 
 const showResults = guarded(async () => {

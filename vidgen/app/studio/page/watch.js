@@ -1,11 +1,13 @@
 // Plays a video of the server on the canvas, with what it was made from behind the wipe; and offers it for saving.
 
+import { download, downloadMade } from "./downloads.js";
 import { Grid } from "./grid.js";
+import { begin } from "./jobs.js";
 import { ask, reconnect } from "./server.js";
 import { mount, play, seek } from "./timeline.js";
 import { $, busy, guarded, make, say } from "./ui.js";
 import { offerWipe } from "./wipe.js";
-import { announce, canBeChecked, enter, reelOf, remember, route, state, tools, view } from "./workspace.js";
+import { announce, canBeChecked, enter, isWorking, reelOf, refresh, remember, route, state, tools, view } from "./workspace.js";
 
 const NUM_AHEAD = 3; // frames that are fetched before they are due
 const NUM_KEPT = 8;
@@ -77,30 +79,29 @@ export function watchVideo(reel) {
   return watch(reel, before, names);
 }
 
-const link = (file, properties, text) => make("a", { className: "button", href: route(`films/${file}`), ...properties }, text);
+const saveFile = (file, name) => download(route(`films/${file}`), name);
 
 // Makes a saved video that of Save video and of the panel; null, or a video that the user gave, empties them.
 export function offer(reel) {
   offered = reel?.file ? reel : null;
   $("about").hidden = !offered;
+  $("outdated").hidden = !offered?.is_outdated;
+  $("save").lastChild.textContent = offered?.is_outdated ? "Save new video" : "Save video";
   showCommand(offered?.command, offered?.is_current);
   announce("updated");
   if (!offered) return;
   $("steady").hidden = !canBeChecked(reel);
-  const companion = (file) => link(file, { download: `${state.project.id}-${file}` }, COMPANIONS[file.slice(file.indexOf(".") + 1)]);
-  const withSound = reel.has_sound && reel.file.endsWith(".mp4") ? [link(reel.file, { target: "_blank" }, "Play with sound")] : [];
-  const convert = (kind) => downloadFrom(`reels/${reel.id}/${kind}`, reel.download.replace(/\w+$/, kind));
+  $("about").firstElementChild.textContent = reel.is_outdated ? "This earlier video" : "This video";
+  const companion = (file) => {
+    const onclick = guarded(() => saveFile(file, `${state.project.id}-${file}`));
+    return make("button", { onclick }, COMPANIONS[file.slice(file.indexOf(".") + 1)]);
+  };
+  const player = make("a", { className: "button", href: route(`films/${reel.file}`), target: "_blank" }, "Play with sound");
+  const withSound = reel.has_sound && reel.file.endsWith(".mp4") ? [player] : [];
+  const convert = (kind) => downloadMade(route(`reels/${reel.id}/${kind}`), reel.download.replace(/\w+$/, kind));
   const converter = ([kind, text]) => make("button", { value: kind, onclick: guarded(() => busy("Converting", convert(kind))) }, text);
   const converters = reel.has_maps ? [] : Object.entries(ANIMATED_IMAGES).map(converter);
   $("files").replaceChildren(...withSound, ...reel.companions.map(companion), ...converters);
-}
-
-export async function downloadFrom(path, name) {
-  const answer = await ask(route(path));
-  const href = URL.createObjectURL(await answer.blob());
-  make("a", { href, download: name }).click();
-  setTimeout(() => URL.revokeObjectURL(href), 60_000);
-  say(`Saved. ${name} is in your downloads.`);
 }
 
 export function showCommand(command, isCurrent = true) {
@@ -112,20 +113,27 @@ export function showCommand(command, isCurrent = true) {
   $("stale").hidden = isCurrent;
 }
 
-export function download() {
-  link(offered.file, { download: offered.download }, "").click();
-  say("Saved. The video is in your downloads.");
+// A video that lacks later changes of the project is made again.
+async function save() {
+  const [{ id }, { project }] = [offered, state];
+  await refresh();
+  if (project !== state.project) return;
+  const reel = reelOf(id);
+  if (!reel) throw new Error("This video was deleted in another tab.");
+  if (!reel.is_outdated) return saveFile(reel.file, reel.download);
+  return reel.kind === "edit" ? begin("film?over=true") : reel.kind === "loop" ? begin("loop") : begin("layer", reel.settings);
 }
 
 // What the modes share in which a video is only watched. Dragging pans it once it is enlarged.
 export const watching = {
   tool: "look",
   gestures: { look: { down: (place) => (tools.panning = place), drag() {}, up() {} } },
-  save: download,
-  canSave: () => Boolean(offered),
+  save,
+  canSave: () => Boolean(offered) && !(offered.is_outdated && isWorking()),
 };
 
 addEventListener("entered", () => offer(null));
+$("save-earlier").onclick = guarded(() => saveFile(offered.file, offered.download));
 $("steady").onclick = guarded(() => enter("check", offered.id));
 $("copy-command").onclick = guarded(async () => {
   getSelection().selectAllChildren($("command"));

@@ -66,7 +66,7 @@ export async function openProject(id, mode, video, isRevisit = false) {
   const project = await read(`api/projects/${id}`);
   state.mode.leave?.();
   Object.assign(state, { project, mode: {}, reel: null, isPlaying: false, frame: Math.min(project.frame, project.frames - 1) });
-  for (const [name, version] of Object.entries(project.versions)) saver.versions.set(route(name), version);
+  saver.open(route(""), project.versions);
   histories.clear();
   brushSizes.clear();
   announce("opened");
@@ -97,11 +97,17 @@ export async function rename(id, name) {
   if (state.project?.id === id) await refresh();
 }
 
+// All that is made from the project's files waits for this, and so is made from what the page shows.
+export async function confirmSaved() {
+  await state.mode.pending;
+  await saver.confirm();
+}
+
 // Fetches what a job may have changed.
 export async function refresh() {
   const { project } = state;
   const fresh = await read(`api/projects/${project.id}`);
-  for (const name of ["name", "job", "spread", "learned", "films", "doubts", "overlooked", "reels", "classes", "outdated", "is_drive"]) project[name] = fresh[name];
+  for (const name of ["name", "job", "spread", "learned", "films", "doubts", "overlooked", "reels", "classes", "is_drive"]) project[name] = fresh[name];
   announce("updated");
 }
 
@@ -161,7 +167,7 @@ export async function openFrame(index) {
   const [found] = await busy("Loading the frame", Promise.all([state.mode.load(index), original.decode()]));
   if (ticket !== state.ticket) return; // another frame or mode was opened since
   state.frame = state.time = index;
-  saver.versions.set(mapRoute(), found.version);
+  saver.loaded(mapRoute(), found.version);
   Object.assign(view, { original, photo: found.photo ?? original, ghosts: [] });
   const { width, height, reels } = state.project;
   const earlier = histories.get(state.mode);

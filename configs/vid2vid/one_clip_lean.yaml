@@ -5,7 +5,7 @@ model:
   kind: vid2vid
   num_input_frames: 2
   first_frame: zeros
-  generator: {size: medium, layered: true, min_generated: 0.15, motion_epochs: 60, num_references: 24, num_footage_frames: 48}
+  generator: {kind: layered, size: medium, min_generated: 0.15, motion_epochs: 60, num_references: 24, num_footage_frames: 48}
   discriminators: {patch: false, num_temporal_scales: 0}
   losses:
     perceptual_weight: 0

@@ -72,7 +72,7 @@ def test_a_rendered_data_set_gets_a_further_drive_and_keeps_the_others(in_a_copy
 
 def test_the_configuration_of_a_run_on_rendered_drives_is_read_and_fits_them(in_a_copy):
     settings = load_run_config(Path("config.yaml"), [])
-    assert settings.model.generator.ego_motion
+    assert settings.model.generator.kind == "driving"
     assert find_problems(settings) == []
 
 

@@ -22,6 +22,7 @@ from vidgen.media import images
 from vidgen.media.imaging.motion import warp
 from vidgen.media.labels import named
 from vidgen.training.data import rendered_drives as files
+from vidgen.training.settings import load_run_config
 
 BUILDING = 1
 OPTIONS = {"pairs": 2, "size": "128x64", "seconds": 0.4, "fps": 10, "road": "town", "speed": 8}
@@ -139,10 +140,25 @@ def test_plain_facades_change_the_houses_but_not_the_drive(root, tmp_path):
 
 
 @pytest.mark.long
-def test_train_reads_it_as_it_is_through_both_scales_and_the_model_is_fine_tuned_on_another_table(root, tmp_path):
+def test_train_reads_it_as_it_is_with_its_true_flow(root, tmp_path):
+    vidgen.train(root, tmp_path / "run", steps=1, sets=["train.init=null", "model.generator.size=small"])
+    data = load_run_config(tmp_path / "run/config.yaml", []).data
+    assert (data.flow, data.occlusion, data.validation.labels) == ("train/flow", "train/occlusion", "val/labels")
+    assert len(list(vidgen.load(tmp_path / "run").translate(root / "val/labels/drive-0001"))) == 4
+
+
+@pytest.mark.long
+def test_a_stored_recipe_of_two_scales_still_learns_from_it_and_its_model_is_fine_tuned_on_another_table(root, tmp_path):
     short = "{epochs: 1, decay_epochs: 0, clip_frames: 3, finest_only_epochs: 1}"
     sets = [f"model.schedules=[{short}, {short}]", "train.steps_per_epoch=1", "train.batch_size=1", "train.micro_batch_size=1"]
-    command = ["train", str(root), "-o", str(tmp_path / "run"), *(f"--set={one}" for one in sets)]
+    command = [
+        "train",
+        "vid2vid/street_gan",
+        f"--set=data.root={root}",
+        "-o",
+        str(tmp_path / "run"),
+        *(f"--set={one}" for one in sets),
+    ]
     assert cli.main([*command, "--steps=1"]) == 0
     assert vidgen.load(tmp_path / "run").working_size((64, 128)) == (32, 64)
     assert (tmp_path / "run/samples/step-0000001.png").is_file()
@@ -158,7 +174,7 @@ def test_train_reads_it_as_it_is_through_both_scales_and_the_model_is_fine_tuned
     vidgen.train(clip, tmp_path / "tuned", init=tmp_path / "run", sets=sets)
     tuned = vidgen.load(tmp_path / "tuned")
     assert tuned.trained_size == (64, 96)
-    assert tuned.card.model.generator.ego_motion
+    assert tuned.card.model.generator.kind == "driving"
     assert "car" in [tuned.table.names[label] for label in tuned.card.model.generator.foreground_labels]
     shutil.rmtree(clip / "labels")
     with pytest.raises(InputError, match="has no label maps"):

@@ -61,9 +61,9 @@ def test_another_kind_leaves_out_the_inherited_keys_that_it_lacks(tmp_path: Path
 
 
 def test_another_kind_keeps_the_inherited_keys_that_it_has(tmp_path: Path) -> None:
-    write(tmp_path / "base.yaml", "extends: vid2vid/street\nmodel: {generator: {base_channels: 12}}")
+    write(tmp_path / "base.yaml", "extends: vid2vid/street\nmodel: {generator: {max_generated: 0.5}}")
     compact = load_run_config(write(tmp_path / "mine.yaml", "extends: base.yaml\nmodel: {generator: {kind: compact}}"), [])
-    assert compact.model.generator.base_channels == 12
+    assert compact.model.generator.max_generated == 0.5
 
 
 def test_the_kind_of_the_model_can_change(tmp_path: Path) -> None:
@@ -98,3 +98,23 @@ def test_an_empty_section_without_a_base_is_not_turned_off_silently(tmp_path: Pa
     assert load_run_config(write(tmp_path / "mine.yaml", text), []).model.features is None
     (warning,) = caplog.messages
     assert "model.features: is empty, so this section is turned off" in warning
+
+
+@pytest.mark.parametrize("rule", ["max_generated: 0.3", "max_generated: 0.25", "foreground_labels: [1]", "layered: false"])
+def test_a_file_whose_keys_have_left_its_recipe_extends_the_earlier_one(tmp_path: Path, rule: str, caplog) -> None:
+    mine = write(tmp_path / "mine.yaml", f"extends: vid2vid/one_clip_lean\nmodel: {{generator: {{{rule}}}}}")
+    model = load_run_config(write(tmp_path / "more.yaml", f"extends: {mine.name}"), []).model
+    assert (model.generator.kind, model.generator.past_enlargement, model.schedules[0].epochs) == ("compact", 1.2, 840)
+    assert "fit only the vid2vid/one_clip_lean of vidgen 0.4" in caplog.text
+
+
+def test_a_file_that_fits_no_version_of_its_recipe_gets_the_errors_of_the_newest(tmp_path: Path) -> None:
+    mine = write(tmp_path / "mine.yaml", "extends: vid2vid/one_clip_lean\nmodel: {generator: {min_generatd: 0.1}}")
+    with pytest.raises(ConfigError, match="did you mean 'min_generated'"):
+        load_run_config(mine, [])
+
+
+@pytest.mark.parametrize(("name", "kind"), [("gan_finish", "driving"), ("canvas", "canvas"), ("world", "compact")])
+def test_a_recipe_that_is_no_longer_listed_is_still_extended(tmp_path: Path, name: str, kind: str) -> None:
+    assert f"vid2vid/street_{name}" not in config.shipped()
+    assert load_run_config(write(tmp_path / "mine.yaml", f"extends: vid2vid/street_{name}"), []).model.generator.kind == kind

@@ -25,6 +25,7 @@ from tests.folder_layouts import (
     write_layout,
 )
 from tests.paired_scenes import gray
+from vidgen.media.labels import named
 from vidgen.training import recipes
 from vidgen.training.plan import Request, final_recipe
 from vidgen.training.survey import find_split, survey
@@ -107,16 +108,13 @@ CALLS = {
     "labels for the full generator": (LABELED, {"sets": ["model.generator.lean=false"]}),
     "labels from a lean model": (LABELED, {"init": "any"}),
     "labels from the street": (LABELED, {"init": "street"}),
-    "labels from street-gan": (LABELED, {"init": "street-gan"}),
     "labels from street-hd": (LABELED, {"sets": ["train.init=street-hd"]}),
     "streets from the street": (STREETS, {"init": "street"}),
-    "streets from street-gan": (STREETS, {"init": "street-gan"}),
     "streets from another model": (STREETS, {"init": "any"}),
     "streets for sims": (STREETS, {"sets": ["model.kind=sims"]}),
     "streets with a setting of sims": (STREETS, {"sets": ["model.schedule.epochs=3"]}),
     "streets with a setting of both": (STREETS, {"sets": ["model.features.gan_weight=1"]}),
     "streets with a setting of vid2vid": (STREETS, {"sets": ["model.generator.width=0.5"]}),
-    "rendered drives from street-gan": (RENDERED, {"init": "street-gan"}),
     "rendered drives from street-hd": (RENDERED, {"init": "street-hd"}),
 }
 CASES = {name: (files, {}) for name, files in LAYOUTS.items()} | CALLS
@@ -133,6 +131,7 @@ def resolved(name: str) -> dict:
     root = write_layout(Path("data"), files)
     if files is RENDERED:
         (root / "drives.json").write_text('{"format": "rendered drives 1"}')
+        (root / "labels.table.json").write_text(json.dumps(named("street").to_dict()))
     options = {key: root / value if key in ("material", "target") else value for key, value in options.items()}
     recipe = chosen_recipe(options.pop("material", root), **options)
     assert bool(recipe.doubts) == (name in ("takes a and b", "videos of one scene"))

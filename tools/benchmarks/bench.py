@@ -107,7 +107,7 @@ def _model(
         vid2vid.Config(
             num_labels=num_labels,
             use_instances=use_instances,
-            generator=vid2vid.Generator(**shape),
+            generator=shape,
             discriminators=vid2vid.Discriminators(base_channels=judge_channels),
             losses=vid2vid.LossWeights(perceptual_weight=0),
         )

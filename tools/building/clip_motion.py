@@ -26,7 +26,7 @@ from vidgen.media.label_roles import OBJECTS, Role, roles_of
 from vidgen.models.networks.warps import warp_bicubic
 from vidgen.models.vid2vid.blocks.occlusion import OcclusionMask, mask_loss
 from vidgen.models.vid2vid.blocks.outline_flow import ROLES, OutlineFlow, flow_error
-from vidgen.models.vid2vid.settings import Generator
+from vidgen.models.vid2vid.settings.layered import LayeredSettings
 from vidgen.models.weights.checkpoints import fill_optimizers, optimizer_tensors
 from vidgen.system import durable
 from vidgen.training.muon import Muon
@@ -154,7 +154,7 @@ def main() -> None:
     parser.add_argument("--mask-steps", type=int, default=200)
     options = parser.parse_args()
     torch.manual_seed(0)
-    flow, mask = OutlineFlow(2 * NUM_LABELS), OcclusionMask(Generator().min_generated)
+    flow, mask = OutlineFlow(2 * NUM_LABELS), OcclusionMask(LayeredSettings().min_generated)
     flow.roles.requires_grad_(False).weight.copy_(known_roles())
     fit(flow, functools.partial(flow_loss, flow), FLOW_RATE, options.flow_steps, options.work / "flow.safetensors")
     fit(mask, functools.partial(occlusion_loss, mask, flow), MASK_RATE, options.mask_steps, options.work / "mask.safetensors")

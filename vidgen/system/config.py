@@ -13,6 +13,7 @@ import math
 import os
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Annotated, Any, ClassVar, Literal, Union, get_args, get_origin
@@ -88,6 +89,7 @@ class Document:
         faults: YAML errors by path, which are ignored if the key expects text.
         of_other_kinds: origins of the keys that were written for another `kind` than their section has now.
         commented_out: origins of the keys without a value, below which a key is commented out.
+        bases: the names of the included configurations that it extends.
     """
 
     data: dict[str, Any]
@@ -98,6 +100,7 @@ class Document:
     faults: dict[Key, ConfigError] = field(default_factory=dict)
     of_other_kinds: set[Origin] = field(default_factory=set)
     commented_out: set[Origin] = field(default_factory=set)
+    bases: set[str] = field(default_factory=set)
 
     def origin(self, key: Key, *, of_key: bool = False) -> Origin:
         """The origin of `key`, or of the nearest enclosing part."""
@@ -112,6 +115,8 @@ def load[T: pydantic.BaseModel](
 ) -> T:
     """Settings of the file `path`, changed by the `key.path=value` assignments in `sets`.
 
+    A file that no longer fits an included configuration that it extends gets the newest earlier version of it that fits.
+
     Args:
         values: further changes by key path, as values instead of YAML text.
         is_stored: whether vidgen wrote the file, so old keys are not reported, and absent ones have their earlier defaults.
@@ -119,15 +124,30 @@ def load[T: pydantic.BaseModel](
     Raises:
         ConfigError: the file cannot be read, or its content does not match `schema`; one line per error.
     """
+
+    def settings_of(document: Document) -> T:
+        _rename(document, schema, is_told=not is_stored)
+        for assignment in sets:
+            _assign(document, assignment, schema)
+        for key, value in (values or {}).items():
+            _put(document, key.split("."), value, Origin(0, 0, f"{key}={value}"))
+        _settle_empty_sections(document, schema)
+        settings = validate(document, schema)
+        return with_earlier_defaults(settings) if is_stored else settings
+
     document = read(path)
-    _rename(document, schema, is_told=not is_stored)
-    for assignment in sets:
-        _assign(document, assignment, schema)
-    for key, value in (values or {}).items():
-        _put(document, key.split("."), value, Origin(0, 0, f"{key}={value}"))
-    _settle_empty_sections(document, schema)
-    settings = validate(document, schema)
-    return with_earlier_defaults(settings) if is_stored else settings
+    try:
+        return settings_of(document)
+    except ConfigError:
+        recipes = _recipes()
+        for release, earlier in reversed(_earlier_recipes().items()):
+            recipes |= earlier
+            if changed := document.bases & earlier.keys() & shipped().keys():
+                with suppress(ConfigError):
+                    settings = settings_of(_read_with_bases(find(path), (), recipes))
+                    log.warning("%s: its keys fit only the %s of vidgen %s, so it extends that one", path, min(changed), release)
+                    return settings
+        raise
 
 
 def with_earlier_defaults[T: pydantic.BaseModel](settings: T) -> T:
@@ -149,7 +169,7 @@ def read(path: Path, sets: Sequence[str] = ()) -> Document:
     Raises:
         ConfigError: the file or one that it extends is missing or not strict YAML, or an assignment does not fit it.
     """
-    document = _read_with_bases(find(path), ())
+    document = _read_with_bases(find(path), (), _recipes())
     for assignment in sets:
         _assign(document, assignment)
     return document
@@ -157,15 +177,33 @@ def read(path: Path, sets: Sequence[str] = ()) -> Document:
 
 def shipped() -> dict[str, Path]:
     """Files of the included configurations by name, such as `vid2vid/street`."""
+    return _configurations_in(_configurations_folder())
+
+
+def _configurations_folder() -> Path:
     inside = Path(__file__).parents[1] / "configs"  # installed; in a source tree the folder is next to the package
-    folder = inside if inside.is_dir() else Path(__file__).parents[2] / "configs"
+    return inside if inside.is_dir() else Path(__file__).parents[2] / "configs"
+
+
+def _configurations_in(folder: Path) -> dict[str, Path]:
     return {f"{path.parent.name}/{path.stem}": path for path in sorted(folder.glob("*/*.yaml"))}
+
+
+def _earlier_recipes() -> dict[str, dict[str, Path]]:
+    """For each release, oldest first, the configurations that were removed after it, or have lost keys."""
+    releases = sorted(_configurations_folder().glob("earlier/*/"), key=lambda folder: [*map(int, folder.name.split("."))])
+    return {folder.name: _configurations_in(folder) for folder in releases}
+
+
+def _recipes() -> dict[str, Path]:
+    """The newest file of every name that stored files may hold."""
+    return {name: path for earlier in _earlier_recipes().values() for name, path in earlier.items()} | shipped()
 
 
 def find(path: Path) -> Path:
     """`path` if it exists, otherwise the included configuration of that name."""
     name = path.as_posix().removeprefix("configs/").removesuffix(".yaml")
-    return path if path.exists() else shipped().get(name, path)
+    return path if path.exists() else _recipes().get(name, path)
 
 
 def validate[T: pydantic.BaseModel](document: Document, schema: type[T]) -> T:
@@ -284,36 +322,39 @@ _Dumper.add_implicit_resolver("tag:yaml.org,2002:float", re.compile(rf"(?:{_FLOA
 _Dumper.add_implicit_resolver("tag:yaml.org,2002:int", re.compile(rf"(?:{_PREFIXED.pattern})$"), ["0"])
 
 
-def _read_with_bases(path: Path, extending: tuple[Path, ...]) -> Document:
+def _read_with_bases(path: Path, extending: tuple[Path, ...], recipes: Mapping[str, Path]) -> Document:
     """Read a file, and lay it over the one that it extends.
 
     Args:
         extending: the files that have led to this one.
+        recipes: the file of each name that may be extended.
     """
     document = _Reader(_text(path), str(path)).document()
     if EXTENDS not in document.data:
         return document
     where = f"{document.origin((EXTENDS,))}: {EXTENDS}"
-    base = _base_file(document.data.pop(EXTENDS), path.parent, where)
+    name = document.data.pop(EXTENDS)
+    base = _base_file(name, path.parent, where, recipes)
     _forget(document, (EXTENDS,))
     chain = (*extending, path.resolve())
     if base.resolve() in chain:
         raise ConfigError(f"{where}: {base} leads back to this file")
     if len(chain) > MAX_DEPTH:
         raise ConfigError(f"{where}: more than {MAX_DEPTH} files extend one another")
-    inherited = _read_with_bases(base, chain)
+    inherited = _read_with_bases(base, chain, recipes)
+    document.bases.update(inherited.bases, {name} & recipes.keys())
     document.of_other_kinds.update(inherited.of_other_kinds)
     document.commented_out.update(inherited.commented_out)
     _inherit(document, inherited, ())
     return document
 
 
-def _base_file(name: Any, folder: Path, where: str) -> Path:
+def _base_file(name: Any, folder: Path, where: str, recipes: Mapping[str, Path]) -> Path:
     """Find the included configuration of a name, or a YAML file relative to a folder."""
     if not isinstance(name, str):
         raise ConfigError(f"{where}: expected the name of one configuration, got {_show(name)}")
-    if name in shipped():
-        return shipped()[name]
+    if name in recipes:
+        return recipes[name]
     if not name.endswith((".yaml", ".yml")):
         near = difflib.get_close_matches(name, shipped(), n=1)
         hint = f"did you mean {near[0]}?" if near else "list the included ones with: vidgen config list"

@@ -31,7 +31,6 @@ log = logging.getLogger(__name__)
 OF_LABELS, OF_EDGES, OF_STILLS = "vid2vid/one_clip_lean", "vid2vid/one_clip", "pix2pixhd/stills"
 """The included configurations to choose from."""
 OF_STREETS, OF_RETOUCHING = "vid2vid/street_enhancer", "sims/street"
-OF_RENDERED_DRIVES = "vid2vid/street_gan"
 OF_PAIRS, OF_TEXTURED_PAIRS = "vid2vid/paired", "vid2vid/paired_texture"
 OF_UPSCALING, OF_TEXTURED_UPSCALING = "vid2vid/paired_upscale", "vid2vid/paired_upscale_texture"
 _STREET_CANVASES = 96
@@ -239,7 +238,9 @@ def recipe_for(
     _check_texture(found, texture, is_paired=found.is_paired)
     own = {} if initial is None else initial.recipes()
     if found.is_rendered:
-        return _for_rendered_drives(found, own.get("rendered_drives", OF_RENDERED_DRIVES))
+        if "rendered_drives" in own:
+            return _for_rendered_drives(found, own["rendered_drives"])
+        return _for_rendered_clips(found, _for_labeled_clips(initial, sets))
     if initial is not None and rows is not None and "filmed_drives" in own:
         return _for_filmed_drives(found, initial, rows)
     if found.is_paired:
@@ -253,10 +254,10 @@ def recipe_for(
     if found.is_street and (len(found.sequences) > 1 or not found.has_motion):
         configuration = _for_streets_with(sets) if initial is None else own.get("streets")
         if configuration is None:
-            return _for_clips(found, _general_configuration(found, initial), _WHY_ANOTHER_MODEL)
+            return _for_clips(found, _general_configuration(found, initial, sets), _WHY_ANOTHER_MODEL)
         recipe = _for_streets(found, OF_STREETS if configuration == OF_RETOUCHING else configuration)
         return recipe.with_retouching() if configuration == OF_RETOUCHING else recipe
-    return _for_clips(found, _general_configuration(found, initial))
+    return _for_clips(found, _general_configuration(found, initial, sets))
 
 
 def _check_keeps_size(found: Survey, initial: ModelConfig | None) -> None:
@@ -272,16 +273,21 @@ def _check_texture(found: Survey, texture: bool, *, is_paired: bool) -> None:
         raise ConfigError(f"`texture`: is for paired video, but {paths.display(found.path)} is not trained as such")
 
 
-def _general_configuration(found: Survey, initial: ModelConfig | None = None) -> str:
+def _general_configuration(found: Survey, initial: ModelConfig | None, sets: Sequence[str]) -> str:
     """Return the configuration of a generator that draws any frames from nothing but their condition."""
     if found.data.condition.labels is None:
         return OF_EDGES
-    if not found.has_motion:
-        return OF_STILLS
-    return OF_LABELS if initial is None else initial.recipes().get("labeled_clips", _FULL)
+    return _for_labeled_clips(initial, sets) if found.has_motion else OF_STILLS
 
 
 # --- what the user's settings ask for ---------------------------------------------------------------------------------------
+
+
+def _for_labeled_clips(initial: ModelConfig | None, sets: Sequence[str]) -> str:
+    """Return the recipe for labeled clips, unless the initial model or the settings belong to another generator."""
+    configuration = OF_LABELS if initial is None else initial.recipes().get("labeled_clips", _FULL)
+    changes = _changes_in("model.generator", sets)
+    return configuration if not changes or _takes(_model_of(configuration).generator, changes) else _FULL
 
 
 def _for_own_generator(sets: Sequence[str]) -> str | None:
@@ -423,8 +429,15 @@ def _for_streets(found: Survey, configuration: str) -> Recipe:
     return _recipe(found, configuration, values, _described(found), _MOTION_OF_STREETS)
 
 
+def _for_rendered_clips(found: Survey, configuration: str) -> Recipe:
+    """Choose the values with which a generator of any labeled clips learns from the street renderer's, and from their true flow."""
+    recipe = _for_clips(found, configuration)
+    truth = {"data.flow": "train/flow", "data.occlusion": "train/occlusion"}
+    return replace(recipe, values={**recipe.values, **truth}, notes=(*recipe.notes, "it learns from the renderer's true flow"))
+
+
 def _for_rendered_drives(found: Survey, configuration: str) -> Recipe:
-    """Choose the values for a data set of the street renderer, whose flow and occlusion are known."""
+    """Choose the values with which a model of drives learns from a data set of the street renderer."""
     height, width = (max(2 * _TWO_SCALE_STEP, side - side % _TWO_SCALE_STEP) for side in found.sequences[0].target.size)
     frames = f"{sum(drive.num_frames for drive in found.sequences)} rendered frames with their true flow"
     values = {"data.root": str(found.path), "data.width": width, "data.height": height}
@@ -432,7 +445,7 @@ def _for_rendered_drives(found: Survey, configuration: str) -> Recipe:
 
 
 def _for_filmed_drives(found: Survey, initial: ModelConfig, rows: int) -> Recipe:
-    """Choose the values that fine-tune a model of drives, such as `street-gan`, at the height at which it was trained.
+    """Choose the values that fine-tune a model of drives, such as `street-hd`, at the height at which it was trained.
 
     Raises:
         InputError: there are no label maps, or no consecutive frames.
@@ -470,7 +483,7 @@ def for_shots(found: Survey, look: str) -> Recipe:
 
 def _check_length(found: Survey) -> None:
     counts = [clip.num_frames for clip in found.sequences]
-    if found.has_motion and max(counts) < MIN_FRAMES:
+    if found.has_motion and not found.is_rendered and max(counts) < MIN_FRAMES:
         length = f"{counts[0]} frame{'s' if counts[0] > 1 else ''}"
         raise InputError(f"{paths.display(found.path)}: has {length}; a clip for training needs at least {MIN_FRAMES}")
 

@@ -16,6 +16,7 @@ from vidgen.models.translators import vid2vid
 from vidgen.models.vid2vid.generators.published import CompositeGenerator
 from vidgen.models.vid2vid.losses.paired import temporal_windows
 from vidgen.models.vid2vid.recurrence import compose
+from vidgen.models.vid2vid.settings.published import PublishedSettings
 from vidgen.training.loop import learning_rate, stage_of
 from vidgen.types import Batch, Condition, Step
 
@@ -102,7 +103,7 @@ def test_gradients_reach_as_far_back_as_the_schedule_says() -> None:
 def _two_scales() -> vid2vid.Config:
     coarse = vid2vid.Schedule(epochs=2, decay_epochs=2, clip_frames=6)
     fine = vid2vid.Schedule(epochs=4, decay_epochs=2, clip_frames=4, finest_only_epochs=3, learning_rate=1e-4)
-    return vid2vid.Config(num_labels=2, generator=vid2vid.Generator(base_channels=4, num_scales=2), schedules=(coarse, fine))
+    return vid2vid.Config(num_labels=2, generator=PublishedSettings(base_channels=4, num_scales=2), schedules=(coarse, fine))
 
 
 def test_scales_grow_from_coarse_to_fine_and_the_finest_learns_alone_first() -> None:
@@ -177,7 +178,7 @@ def test_a_mask_of_one_gives_the_raw_frame_and_of_zero_the_warped_past() -> None
 
 
 def test_the_first_frame_of_a_video_ignores_the_missing_past() -> None:
-    config = vid2vid.Config(num_labels=3, generator=vid2vid.Generator(base_channels=4, num_downsamplings=1, num_blocks=2))
+    config = vid2vid.Config(num_labels=3, generator=PublishedSettings(base_channels=4, num_downsamplings=1, num_blocks=2))
     translator = vid2vid.build(config).eval()
     with torch.no_grad():
         output, _ = translator.translate(Condition(labels=torch.zeros(1, 2, 16, 16, dtype=torch.long)))
@@ -191,7 +192,7 @@ def test_the_first_frame_of_a_video_ignores_the_missing_past() -> None:
 def test_dropout_of_the_past_happens_in_training_only() -> None:
     config = vid2vid.Config(
         num_labels=3,
-        generator=vid2vid.Generator(base_channels=4, num_downsamplings=1, num_blocks=2),
+        generator=PublishedSettings(base_channels=4, num_downsamplings=1, num_blocks=2),
         past=vid2vid.PastCorruption(dropout=1.0),
     )
     translator = vid2vid.build(config)
@@ -208,7 +209,7 @@ def test_dropout_of_the_past_happens_in_training_only() -> None:
 def test_frames_are_made_without_their_past_for_the_epochs_asked_for() -> None:
     growth = vid2vid.Schedule(epochs=4, decay_epochs=2, frame_only_epochs=3, clip_frames=4, window_frames=2, max_window_frames=2)
     config = vid2vid.Config(
-        num_labels=3, generator=vid2vid.Generator(base_channels=4, num_downsamplings=1, num_blocks=2), schedules=(growth,)
+        num_labels=3, generator=PublishedSettings(base_channels=4, num_downsamplings=1, num_blocks=2), schedules=(growth,)
     )
     stages = vid2vid.stages(config, 2)
     assert [(stage.uses_past, stage.num_steps) for stage in stages] == [(False, 6), (True, 2), (True, 2), (True, 2)]
@@ -232,7 +233,7 @@ def test_the_discriminator_of_a_region_sees_the_square_around_it() -> None:
     config = vid2vid.Config(
         num_labels=3,
         num_input_frames=1,
-        generator=vid2vid.Generator(base_channels=4, num_downsamplings=1, num_blocks=2, flow="none"),
+        generator=PublishedSettings(base_channels=4, num_downsamplings=1, num_blocks=2, flow="none"),
         discriminators=discriminators,
         losses=vid2vid.LossWeights(perceptual_weight=0),
     )
@@ -254,7 +255,7 @@ def test_the_discriminator_of_a_region_sees_the_square_around_it() -> None:
 @pytest.mark.parametrize("num_known", [2, 5])
 @pytest.mark.long
 def test_a_video_goes_on_from_the_last_of_its_known_frames(num_known: int) -> None:
-    config = vid2vid.Config(num_labels=3, generator=vid2vid.Generator(base_channels=4, num_downsamplings=1, num_blocks=2))
+    config = vid2vid.Config(num_labels=3, generator=PublishedSettings(base_channels=4, num_downsamplings=1, num_blocks=2))
     translator = lit.build(config).eval()
     labels = torch.randint(0, 3, (1, 7, 16, 16), generator=torch.Generator().manual_seed(0))
     known = lit.pictures("known", 1, 5, 3, 16, 16)
@@ -272,7 +273,7 @@ def test_a_video_goes_on_from_the_last_of_its_known_frames(num_known: int) -> No
 
 def test_discriminators_of_motion_remember_the_newest_frames_as_far_as_they_reach() -> None:
     discriminators = vid2vid.Discriminators(base_channels=4, num_temporal_scales=2, num_temporal_frames=3)
-    shape = vid2vid.Generator(base_channels=4, num_downsamplings=1, num_blocks=2)
+    shape = PublishedSettings(base_channels=4, num_downsamplings=1, num_blocks=2)
     growth = vid2vid.Schedule(window_frames=4, max_window_frames=4)
     config = vid2vid.Config(num_labels=3, generator=shape, discriminators=discriminators, schedules=(growth,))
     translator = lit.build(config)
@@ -296,7 +297,7 @@ def test_discriminators_of_motion_remember_the_newest_frames_as_far_as_they_reac
 
 
 def test_a_foreground_class_that_does_not_exist_is_refused_by_name() -> None:
-    config = vid2vid.Config(num_labels=3, generator=vid2vid.Generator(foreground_labels=(26,)))
+    config = vid2vid.Config(num_labels=3, generator=PublishedSettings(foreground_labels=(26,)))
     with pytest.raises(ConfigError, match=r"foreground_labels: 26 is not a class.*0\.\.2"):
         vid2vid.build(config)
 
@@ -307,7 +308,7 @@ def test_a_model_without_past_cannot_have_learned_flow() -> None:
 
 
 def test_every_frame_is_generated_from_its_own_condition_and_from_none_that_follows() -> None:
-    shape = vid2vid.Generator(base_channels=4, num_downsamplings=1, num_blocks=1)
+    shape = PublishedSettings(base_channels=4, num_downsamplings=1, num_blocks=1)
     config = vid2vid.Config(
         num_labels=3, num_input_frames=3, generator=shape, discriminators=vid2vid.Discriminators(num_temporal_scales=0)
     )
@@ -328,7 +329,7 @@ def test_every_frame_is_generated_from_its_own_condition_and_from_none_that_foll
 @pytest.mark.parametrize("instances", [True, False])
 @pytest.mark.mostly_long
 def test_classes_that_are_looked_up_give_the_frames_of_one_hot_channels(instances: bool) -> None:
-    shape = vid2vid.Generator(base_channels=4, num_downsamplings=1, num_blocks=1, norm="none", foreground_labels=(1, 2))
+    shape = PublishedSettings(base_channels=4, num_downsamplings=1, num_blocks=1, norm="none", foreground_labels=(1, 2))
     model = vid2vid.build(vid2vid.Config(num_labels=30, use_instances=instances, generator=shape)).eval()
     labels = torch.randint(-1, 30, (1, 3, 4, 6)).repeat_interleave(8, 2).repeat_interleave(8, 3)
     condition = Condition(labels=labels, instances=labels.clamp(min=0) if instances else None)
@@ -360,7 +361,7 @@ def test_the_first_frame_of_a_video_does_not_depend_on_the_number_of_threads() -
 
 
 def test_a_published_generator_begins_from_real_frames_that_are_stored_one_hot():
-    generator = vid2vid.Generator(base_channels=4, num_downsamplings=2, num_blocks=2, num_references=1)
+    generator = PublishedSettings(base_channels=4, num_downsamplings=2, num_blocks=2, num_references=1)
     model = vid2vid.build(vid2vid.Config(num_labels=3, use_instances=False, generator=generator)).eval()
     labels = torch.randint(3, (1, 2, 32, 48))
     one_hot = torch.nn.functional.one_hot(labels[0, 0], 3).permute(2, 0, 1).float()

@@ -39,11 +39,11 @@ def smooth_noise(*shape):
 
 def guided(kind):
     torch.manual_seed(0)
-    generator = vid2vid.Generator(**GENERATORS[kind])
+    generator = GENERATORS[kind]
     training = {"discriminators": {"patch": False, "num_temporal_scales": 0}, "features": {}}
     settings = vid2vid.Config(num_input_frames=2, first_frame="zeros", generator=generator, **training)
-    canvas = {"has_canvas": generator.reads_canvas, "has_library": kind == "enhancer"}
-    facts = DataFacts(2, 3 * generator.reads_canvas, False, (32, 64), has_camera_flow=True, **canvas)
+    canvas = {"has_canvas": kind in ("canvas", "enhancer"), "has_library": kind == "enhancer"}
+    facts = DataFacts(2, 3 * (kind in ("canvas", "enhancer")), False, (32, 64), has_camera_flow=True, **canvas)
     return vid2vid.build(settings.following(facts).for_use()).eval()
 
 

@@ -1,4 +1,4 @@
-"""vid2vid with `generator.ego_motion`: its flow branch, its two scales, and teacher forcing."""
+"""vid2vid's generator `driving`: its flow branch, its two scales, and teacher forcing."""
 
 from dataclasses import replace
 
@@ -18,7 +18,7 @@ SIZE = (64, 96)
 
 
 def build(num_scales=1, **generator):
-    shape = {"size": "small", "ego_motion": True, "num_scales": num_scales, "foreground_labels": [2], "max_generated": 0.3}
+    shape = {"kind": "driving", "size": "small", "num_scales": num_scales, "foreground_labels": [2], "max_generated": 0.3}
     config = vid2vid.Config.model_validate(
         {
             "num_labels": 3,
@@ -126,9 +126,9 @@ def test_every_weight_of_both_scales_learns():
     assert set(model.phases(vid2vid.stages(model.config, 1)[0])[0].parameters()) == set(model.generator.parameters())
 
 
-@pytest.mark.parametrize("change", [{"lean": False}, {"num_scales": 3}, {"anchor_frames": 8}, {"ego_motion": False}])
+@pytest.mark.parametrize("change", [{"lean": False}, {"num_scales": 3}, {"anchor_frames": 8}, {"kind": "compact"}])
 def test_settings_that_it_cannot_follow_are_refused(change):
-    with pytest.raises(ValidationError, match="ego_motion"):
+    with pytest.raises(ValidationError, match=r"driving|num_scales"):
         build(**change)
 
 

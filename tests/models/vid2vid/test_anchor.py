@@ -8,6 +8,7 @@ from flow.warp import warp
 from vidgen.models.networks.warps import warp_bicubic
 from vidgen.models.translators import vid2vid
 from vidgen.models.vid2vid.blocks.anchor import Anchor, enlargement
+from vidgen.models.vid2vid.settings.compact import CompactSettings
 from vidgen.types import Batch, Condition, Stage, Step
 
 HEIGHT, WIDTH, CLASSES, ANCHOR_FRAMES = 32, 48, 3, 8
@@ -84,7 +85,7 @@ def test_what_comes_nearer_grows_from_frame_to_frame_whether_fetched_from_an_anc
 def _translator(moving_noise: bool = False) -> vid2vid.Vid2Vid:
     torch.manual_seed(0)
     past = {"anchor_frames": ANCHOR_FRAMES, "past_tolerance": 0.2, "past_enlargement": 1.1, "moving_noise": moving_noise}
-    shape = vid2vid.Generator(kind="compact", num_levels=3, width=0.25, **past)  # type: ignore[arg-type]
+    shape = CompactSettings(num_levels=3, width=0.25, **past)  # type: ignore[arg-type]
     losses = vid2vid.LossWeights(perceptual_weight=0)
     translator = vid2vid.build(vid2vid.Config(num_labels=CLASSES, generator=shape, losses=losses))
     for name, value in translator.named_parameters():

@@ -17,6 +17,7 @@ from vidgen.models.vid2vid.blocks.agreement import agreement
 from vidgen.models.vid2vid.blocks.anchor import Anchor, color_likeness
 from vidgen.models.vid2vid.generators.compact import ClipGenerator, PastRules
 from vidgen.models.vid2vid.recurrence import Composition, compose
+from vidgen.models.vid2vid.settings.compact import CompactSettings
 
 SMALL = {"widths": (8, 8, 16, 16, 16), "num_blocks": (0, 1, 1, 1, 1), "modulation_channels": 8, "embedding_channels": 6}
 
@@ -358,7 +359,7 @@ def test_a_pattern_in_the_past_of_a_lean_generator_fades_where_nothing_moves() -
 
 
 def test_the_lean_flow_branch_learns_more_slowly_than_all_other_weights() -> None:
-    config = vid2vid.Config(num_labels=3, generator=vid2vid.Generator(size="small", num_levels=3))
+    config = vid2vid.Config(num_labels=3, generator=CompactSettings(size="small", num_levels=3))
     model = vid2vid.build(config.for_use())
     phase = model.generator_phase(vid2vid.stages(config, 1)[0])
     assert set(phase.parameters()) == set(model.generator.parameters())

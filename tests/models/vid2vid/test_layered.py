@@ -14,9 +14,11 @@ from vidgen.models.translators import vid2vid
 from vidgen.models.vid2vid.blocks.contrast import lost_detail
 from vidgen.models.vid2vid.blocks.outline_flow import ROLES, Motion
 from vidgen.models.vid2vid.generators.layered import LayeredModel
+from vidgen.models.vid2vid.settings.layered import LayeredSettings
 from vidgen.training import recipes, run
 from vidgen.training.plan import Request, final_recipe
 from vidgen.training.settings import load_run_config
+from vidgen.training.survey import survey
 from vidgen.training.train import train
 from vidgen.types import Condition
 
@@ -26,7 +28,7 @@ HEIGHT, WIDTH, SUBJECT = 96, 144, 3
 @pytest.fixture(scope="module")
 def model() -> LayeredModel:
     torch.manual_seed(0)
-    generator = vid2vid.Generator(kind="compact", lean=True, layered=True, num_levels=3, width=0.25)
+    generator = LayeredSettings(lean=True, num_levels=3, width=0.25)
     judges = {"patch": False, "num_temporal_scales": 0}
     built = vid2vid.build(vid2vid.Config(num_labels=4, num_input_frames=2, generator=generator, discriminators=judges))
     built.load_state_dict(built.initial_weights({}), strict=False)
@@ -85,8 +87,8 @@ def test_flow_and_mask_learn_on_whole_frames_and_a_longer_run_goes_on_with_singl
 
 def test_the_rules_of_the_compact_generator_are_never_ignored(tmp_path: Path) -> None:
     clip, sets = write_labeled(tmp_path / "clip.mkv"), ["model.generator.max_generated=0.5"]
-    assert final_recipe(recipes.choose(clip), Request(sets)).configuration == "vid2vid/one_clip_labels"
-    with pytest.raises(ConfigError, match="max_generated: has no effect"):
+    assert final_recipe(survey(clip), Request(sets)).configuration == "vid2vid/one_clip_labels"
+    with pytest.raises(ConfigError, match="max_generated: unknown key"):
         train(recipes.OF_LABELS, tmp_path / "run", sets=[*sets, f"data.root={tmp_path}", "data.target=clip.mkv"])
 
 

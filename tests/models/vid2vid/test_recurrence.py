@@ -106,7 +106,7 @@ def test_a_generator_finds_the_targets_of_its_frame_in_training():
         ({"kind": "compakt"}, "generator.kind: unknown kind 'compakt', did you mean 'compact'"),
         ({"kind": "custom", "lean": True}, r"generator.lean: unknown key \(known: kind, name, size_multiple\)"),
         ({"kind": "compact", "widht": 1}, "generator.widht: unknown key, did you mean 'width'"),
-        ({"width": 9}, "generator.width: Input should be less than or equal to 4"),
+        ({"size": "small", "width": 9}, "generator.width: Input should be less than or equal to 4"),
         ("compact", "generator: expected a section"),
     ],
 )

@@ -33,7 +33,7 @@ def remembering(**changes: object) -> Vid2Vid:
     """A small model that has seen frames of four layouts."""
     shape = {"kind": "compact", "num_levels": 3, "width": 0.25, "num_references": 4, "anchor_frames": 4, **changes}
     torch.manual_seed(0)
-    config = vid2vid.Config(num_labels=2, generator=vid2vid.Generator.model_validate(shape), discriminators={"base_channels": 4})
+    config = vid2vid.Config(num_labels=2, generator=shape, discriminators={"base_channels": 4})
     model = vid2vid.build(config).eval()
     edges = (8, 24, 40, 56)
     model.calibrate([Batch(Condition(labels=street(edge)[None, None]), picture_of(edge)[None, None]) for edge in edges], {})

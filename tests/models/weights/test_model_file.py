@@ -17,6 +17,7 @@ from vidgen.errors import CheckpointError, ConfigError
 from vidgen.inference.model import Model
 from vidgen.media.labels import LabelTable
 from vidgen.models.translators import pix2pixhd, vid2vid
+from vidgen.models.vid2vid.settings.published import PublishedSettings
 from vidgen.models.weights import model_file
 from vidgen.models.weights.checkpoints import find_weights
 from vidgen.models.weights.files import Weights, pack
@@ -30,7 +31,7 @@ OLD = Path(__file__).parents[2] / "fixtures" / "model_of_0.1.safetensors"
 
 
 def _card() -> ModelCard:
-    shape = vid2vid.Generator(base_channels=4, num_downsamplings=1, num_blocks=2)
+    shape = PublishedSettings(base_channels=4, num_downsamplings=1, num_blocks=2)
     discriminators = vid2vid.Discriminators(base_channels=4, num_temporal_scales=0)
     config = vid2vid.Config(num_labels=3, generator=shape, discriminators=discriminators)
     return ModelCard(config, {"labels": {"num_classes": 3}}, None, (16, 16))
@@ -67,7 +68,7 @@ def test_no_random_weights_are_drawn_for_a_model_that_is_loaded(tmp_path: Path) 
 
 
 def test_a_card_of_a_network_that_the_file_does_not_hold_takes_no_memory(tmp_path: Path) -> None:
-    shape = vid2vid.Generator(base_channels=2048, num_downsamplings=3, num_blocks=9)  # hundreds of gigabytes
+    shape = PublishedSettings(base_channels=2048, num_downsamplings=3, num_blocks=9)  # hundreds of gigabytes
     card = replace(_card(), model=vid2vid.Config(num_labels=3, generator=shape))
     path = tmp_path / "small.safetensors"
     path.write_bytes(pack({"generator.weight": torch.zeros(8)}, card.metadata()))

@@ -12,7 +12,6 @@ from vidgen.models.vid2vid.model import Vid2Vid
 from vidgen.models.vid2vid.settings import (
     Config,
     Discriminators,
-    Generator,
     LossWeights,
     PastCorruption,
     Region,
@@ -25,7 +24,6 @@ __all__ = [
     "RENAMES",
     "Config",
     "Discriminators",
-    "Generator",
     "LossWeights",
     "PastCorruption",
     "Region",

@@ -3,9 +3,9 @@
 from vidgen.errors import ConfigError
 from vidgen.models.translators.base import Networks
 from vidgen.models.vid2vid.earlier.canvas import CanvasModel
+from vidgen.models.vid2vid.earlier.driving import DrivingModel
 from vidgen.models.vid2vid.generators.compact import CompactModel
 from vidgen.models.vid2vid.generators.custom import CustomModel
-from vidgen.models.vid2vid.generators.driving import DrivingModel
 from vidgen.models.vid2vid.generators.enhancer import EnhancerModel
 from vidgen.models.vid2vid.generators.layered import LayeredModel
 from vidgen.models.vid2vid.generators.paired import PairedModel
@@ -13,27 +13,25 @@ from vidgen.models.vid2vid.generators.published import PublishedModel
 from vidgen.models.vid2vid.generators.street_hd.model import StreetHdModel
 from vidgen.models.vid2vid.generators.textured import TexturedModel
 from vidgen.models.vid2vid.model import Vid2Vid
-from vidgen.models.vid2vid.settings import Config, Generator
+from vidgen.models.vid2vid.settings import Config
 from vidgen.types import Stage
 
 _MODELS: dict[str, type[Vid2Vid]] = {
     "published": PublishedModel,
     "compact": CompactModel,
+    "layered": LayeredModel,
     "enhancer": EnhancerModel,
-    "canvas": CanvasModel,
     "paired": PairedModel,
     "textured": TexturedModel,
     "street-hd": StreetHdModel,
     "custom": CustomModel,
+    "canvas": CanvasModel,
+    "driving": DrivingModel,
 }
 
 
 def model_class(config: Config) -> type[Vid2Vid]:
     """Return the model that a configuration describes."""
-    if isinstance(config.generator, Generator) and config.generator.ego_motion:
-        return DrivingModel
-    if isinstance(config.generator, Generator) and config.generator.layered:
-        return LayeredModel
     return _MODELS[config.generator.kind]
 
 
@@ -44,8 +42,7 @@ def build(config: Config, networks: Networks | None = None) -> Vid2Vid:
         ConfigError: it has no condition to read, or names classes or channels that do not exist.
     """
     config.check_condition()
-    if isinstance(config.generator, Generator):
-        _check_classes(config, "generator.foreground_labels", config.generator.foreground_labels)
+    _check_classes(config, "generator.foreground_labels", getattr(config.generator, "foreground_labels", ()))
     if region := config.discriminators.region:
         _check_classes(config, "discriminators.region.labels", region.labels)
         if region.channel is not None and region.channel >= config.condition_channels:

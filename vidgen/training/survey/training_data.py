@@ -110,8 +110,7 @@ def survey(where: str | Path, target: str | Path | None = None, upscale: int | N
         pairs, direction_doubt = _for_upscaling(path)
         return replace(_of_pairs(path, _with_upscale(pairs, upscale)), direction_doubt=direction_doubt)
     if rendered.options_of(path) is not None:
-        drives = DataSettings(root=path, target="train/images")
-        return Survey(path, drives, find_sequences(drives), is_rendered=True)
+        return _of_rendered_drives(path)
     layout = clips_at(path)
     if layout is not None and layout.source is None:
         found = Survey(path, layout.data, find_sequences(layout.data), class_names=_class_names(layout.data))
@@ -122,6 +121,15 @@ def survey(where: str | Path, target: str | Path | None = None, upscale: int | N
         found = _of_layout(path, layout, validation)
     notes, doubts = (*layout.notes, *found.notes), (*layout.doubts, *found.doubts)
     return replace(found, is_guessed=path.is_dir(), notes=notes, doubts=doubts, direction_doubt=layout.direction_doubt)
+
+
+def _of_rendered_drives(path: Path) -> Survey:
+    labels = {"folder": "train/labels", "table": rendered.TABLE_FILE}
+    validation = {"target": "val/images", "labels": "val/labels"} if (path / "val").is_dir() else None
+    data = DataSettings.model_validate(
+        {"root": path, "target": "train/images", "condition": {"labels": labels}, "validation": validation}
+    )
+    return Survey(path, data, find_sequences(data), class_names=_class_names(data), is_rendered=True)
 
 
 def _for_upscaling(path: Path) -> tuple[DataSettings, Doubt | None]:

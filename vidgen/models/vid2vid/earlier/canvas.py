@@ -27,6 +27,7 @@ from vidgen.models.vid2vid.blocks.guidance import same_class
 from vidgen.models.vid2vid.explanation import explain_frame
 from vidgen.models.vid2vid.recurrence import Drawing, FrameInputs
 from vidgen.models.vid2vid.settings import Config
+from vidgen.models.vid2vid.settings.earlier import CanvasSettings
 from vidgen.models.vid2vid.stages import scheduled_stages
 from vidgen.models.vid2vid.windows import ConditionWindow, WindowModel
 from vidgen.types import Condition, Output, Phase, Stage
@@ -110,6 +111,8 @@ def _outlines(labels: Tensor) -> Tensor:
 
 class CanvasModel(WindowModel):
     """vid2vid with a `CanvasGenerator`, and the library from which its canvases are drawn."""
+
+    settings: CanvasSettings
 
     def __init__(self, config: Config) -> None:
         super().__init__(config)

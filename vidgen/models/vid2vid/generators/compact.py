@@ -34,6 +34,7 @@ from vidgen.models.vid2vid.blocks.anchor import Anchor, color_likeness
 from vidgen.models.vid2vid.blocks.guidance import FLOW_SCALE, GUIDED_FLOW_GAIN, reduced_flow, stabilized
 from vidgen.models.vid2vid.recurrence import Carry, Drawing, FrameInputs, Layer
 from vidgen.models.vid2vid.settings import Config
+from vidgen.models.vid2vid.settings.compact import CompactSettings
 from vidgen.models.vid2vid.windows import WindowModel
 from vidgen.types import Batch, Output, Phase, Stage, Step
 
@@ -48,6 +49,8 @@ _ALL = 0.999
 
 class CompactModel(WindowModel):
     """vid2vid with a `ClipGenerator`."""
+
+    settings: CompactSettings
 
     def __init__(self, config: Config) -> None:
         super().__init__(config)

@@ -41,7 +41,8 @@ from vidgen.models.vid2vid.explanation import explain_frame
 from vidgen.models.vid2vid.losses import unpaired
 from vidgen.models.vid2vid.model import Vid2Vid
 from vidgen.models.vid2vid.recurrence import Drawing, FrameInputs
-from vidgen.models.vid2vid.settings import Config, Generator
+from vidgen.models.vid2vid.settings import Config
+from vidgen.models.vid2vid.settings.enhancer import EnhancerSettings
 from vidgen.models.vid2vid.stages import scheduled_stages
 from vidgen.models.vid2vid.windows import ConditionWindow
 from vidgen.types import Batch, Condition, Losses, OptimizerSettings, Output, Phase, Stage, Step, SurfaceKind
@@ -297,7 +298,7 @@ class EnhancerModel(Vid2Vid):
 
     def __init__(self, config: Config) -> None:
         super().__init__(config)
-        self.settings = settings = config.generator_as(Generator)
+        self.settings = settings = config.generator_as(EnhancerSettings)
         network = Enhancer(
             config.num_labels,
             width=settings.width,

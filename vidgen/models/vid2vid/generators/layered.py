@@ -29,7 +29,8 @@ from vidgen.models.vid2vid.blocks.outline_flow import OutlineFlow, flow_error, m
 from vidgen.models.vid2vid.explanation import explain_frame
 from vidgen.models.vid2vid.losses import warp_errors
 from vidgen.models.vid2vid.recurrence import Carry, Drawing, FrameInputs
-from vidgen.models.vid2vid.settings import Config, Generator
+from vidgen.models.vid2vid.settings import Config
+from vidgen.models.vid2vid.settings.layered import LayeredSettings
 from vidgen.models.vid2vid.stages import scheduled_stages
 from vidgen.models.vid2vid.windows import WindowModel
 from vidgen.types import Batch, Condition, Losses, OptimizerSettings, Output, Phase, Stage, Step
@@ -46,6 +47,8 @@ _MOVING_PIXELS = 1.0
 
 class LayeredModel(WindowModel):
     """vid2vid with a `LayeredGenerator`. Its memory is the detail that was added to the previous frame."""
+
+    settings: LayeredSettings
 
     def __init__(self, config: Config) -> None:
         super().__init__(config)
@@ -129,7 +132,7 @@ class LayeredModel(WindowModel):
         (schedule,), scheduled = config.schedules, scheduled_stages(config, steps_per_epoch)
         single = {"clip_frames": 1, "window_frames": 1, "backpropagate_frames": 1, "uses_past": False}
         stages = [replace(stage, name="single frames", **single) for stage in scheduled]  # type: ignore[arg-type]
-        if num_steps := config.generator_as(Generator).motion_epochs * steps_per_epoch:
+        if num_steps := config.generator_as(LayeredSettings).motion_epochs * steps_per_epoch:
             name, length = f"flow and mask, clips of {schedule.clip_frames}", schedule.clip_frames
             of_motion = Stage(name, num_steps, schedule.learning_rate, 0.0, clip_frames=length, zoom=(0.0, 0.0))
             stages.insert(sum(not stage.uses_past for stage in scheduled), of_motion)
@@ -178,7 +181,7 @@ class LayeredModel(WindowModel):
 class LayeredGenerator(CompactLayers):
     """The layers that draw a frame from its label map, beside the networks of flow and mask."""
 
-    def __init__(self, config: Config, settings: Generator) -> None:
+    def __init__(self, config: Config, settings: LayeredSettings) -> None:
         super().__init__(
             config.num_labels,
             config.channels_per_frame - config.num_labels,

@@ -1,9 +1,9 @@
 """The configuration of vid2vid. `model.generator.kind` chooses the class of its generator's settings. Does not import torch."""
 
-from collections.abc import Mapping
-from typing import Annotated, Any, get_args
+from functools import partial
+from typing import Annotated
 
-from pydantic import Discriminator, Tag
+from pydantic import BeforeValidator, Discriminator, Tag
 
 from vidgen.models.vid2vid.settings.base import (
     BaseConfig,
@@ -14,36 +14,47 @@ from vidgen.models.vid2vid.settings.base import (
     Region,
     Schedule,
 )
-from vidgen.models.vid2vid.settings.convolutional import Generator
+from vidgen.models.vid2vid.settings.compact import CompactSettings
 from vidgen.models.vid2vid.settings.custom import CustomSettings
+from vidgen.models.vid2vid.settings.earlier import CanvasSettings, DrivingSettings
+from vidgen.models.vid2vid.settings.enhancer import EnhancerSettings
+from vidgen.models.vid2vid.settings.layered import LayeredSettings
+from vidgen.models.vid2vid.settings.migration import kind_of, migrated
 from vidgen.models.vid2vid.settings.paired import PairedSettings
+from vidgen.models.vid2vid.settings.published import PublishedSettings
 from vidgen.models.vid2vid.settings.street_hd import StreetHdSettings
 from vidgen.models.vid2vid.settings.textured import TexturedSettings
+from vidgen.models.vid2vid.settings.windows import WindowSettings
 from vidgen.types import Input, Pretrained
+
+Generator = WindowSettings
 
 __all__ = ["Config", "Discriminators", "Generator", "LossWeights", "PastCorruption", "Region", "Schedule", "inputs", "pretrained"]
 
 
-def _tag_of(generator: Any) -> str:
-    """Return the tag of the class that reads some settings. It is their kind, unless several kinds share the class."""
-    kind = generator.get("kind", "published") if isinstance(generator, Mapping) else getattr(generator, "kind", "published")
-    return "published" if kind in get_args(Generator.model_fields["kind"].annotation) else str(kind)
+def _migration(settings: type[GeneratorSettings]) -> BeforeValidator:
+    return BeforeValidator(partial(migrated, settings))
 
 
 AnyGenerator = Annotated[
-    Annotated[Generator, Tag("published")]  # and compact, enhancer, canvas
+    Annotated[PublishedSettings, _migration(PublishedSettings), Tag("published")]
+    | Annotated[CompactSettings, _migration(CompactSettings), Tag("compact")]
+    | Annotated[LayeredSettings, _migration(LayeredSettings), Tag("layered")]
+    | Annotated[EnhancerSettings, _migration(EnhancerSettings), Tag("enhancer")]
     | Annotated[PairedSettings, Tag("paired")]
     | Annotated[TexturedSettings, Tag("textured")]
     | Annotated[StreetHdSettings, Tag("street-hd")]
-    | Annotated[CustomSettings, Tag("custom")],
-    Discriminator(_tag_of),
+    | Annotated[CustomSettings, Tag("custom")]
+    | Annotated[CanvasSettings, _migration(CanvasSettings), Tag("canvas")]
+    | Annotated[DrivingSettings, _migration(DrivingSettings), Tag("driving")],
+    Discriminator(kind_of),
 ]
 
 
 class Config(BaseConfig):
     """A vid2vid model."""
 
-    generator: AnyGenerator = Generator()
+    generator: AnyGenerator = PublishedSettings()
 
     def generator_as[SettingsT: GeneratorSettings](self, kind: type[SettingsT]) -> SettingsT:
         """Return the generator's settings to a caller that knows their class."""

@@ -19,6 +19,9 @@ CANVAS_MISMATCH = (
 class GeneratorSettings(Settings):
     """The base of every generator's settings, which have a field `kind`. The methods tell what the generator needs."""
 
+    takes_real_past: ClassVar[bool] = False
+    """Whether it knows `past.teacher_forcing` and `real_coarse_frames`."""
+
     def check(self, config: BaseConfig) -> None:
         """Check that the other sections suit this generator.
 
@@ -143,7 +146,7 @@ class LossWeights(Settings):
     mask_weight: Weight = 0.0
     """Pulls the mask towards the warped pixel where the reference flow is confident (1 in the original without first frame)."""
     occlusion_weight: Weight = 1.0
-    """With `generator.ego_motion`: cross-entropy between the predicted visibility and the confidence of the reference flow."""
+    """For street-hd and driving: cross-entropy between the predicted visibility and the confidence of the reference flow."""
     unseen_share: Annotated[float, Field(ge=0, le=1)] = 1.0
     """With `past.teacher_forcing`: factor on the L1 and feature losses of background that the real first frame did not show. Its
     texture cannot be predicted, so these losses blur it."""
@@ -159,7 +162,7 @@ class PastCorruption(Settings):
     from_nothing: Annotated[float, Field(ge=0, le=1)] = 0.0
     """Share of clips that start from nothing although they have real first frames."""
     teacher_forcing: bool = False
-    """With `generator.ego_motion`: warp the clips that start from real frames along the reference flow, not the learned one."""
+    """For the generator driving: warp the clips that start from real frames along the reference flow, not the learned one."""
 
 
 class Schedule(ScaleSchedule):
@@ -211,7 +214,7 @@ class BaseConfig(ConditionalConfig):
     """Losses and a discriminator on pretrained features; none in the original."""
     past: PastCorruption = PastCorruption()
     real_coarse_frames: bool = False
-    """With `generator.ego_motion`: in the `finest_only_epochs`, the fine scale enlarges real frames instead of generated ones."""
+    """For the generator driving: in the `finest_only_epochs`, the fine scale enlarges real frames instead of generated ones."""
     two_time_scales: bool = False
     """Generator at half, discriminators at twice the learning rate, Adam betas (0, 0.9)."""
     schedules: Annotated[tuple[Schedule, ...], Field(min_length=1)] = (Schedule(),)
@@ -220,6 +223,9 @@ class BaseConfig(ConditionalConfig):
     @model_validator(mode="after")
     def _consistent(self) -> Self:
         self.generator.check(self)
+        if not self.generator.takes_real_past and (self.past.teacher_forcing or self.real_coarse_frames):
+            key = "past.teacher_forcing" if self.past.teacher_forcing else "real_coarse_frames"
+            raise ValueError(f"{key}: needs generator.kind: driving")
         return self
 
     def following(self, facts: DataFacts) -> Self:

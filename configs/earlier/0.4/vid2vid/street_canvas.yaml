@@ -1,6 +1,3 @@
-# vidgen train configs/vid2vid/street_canvas.yaml --set data.root=data/town -o runs/street_canvas
-# A street generator that learns with pairs: it turns rough copies of real drives back into the drives. It steadies canvases, but
-# unlike street_enhancer.yaml, it does not make them look filmed.
 model:
   kind: vid2vid
   num_input_frames: 2
@@ -9,9 +6,9 @@ model:
     kind: canvas
     num_levels: 4
     width: 0.75
-    foreground_labels: [17, 19, 20, 24, 25, 26, 27, 28, 31, 32, 33]  # poles, traffic lights, signs, people and vehicles
+    foreground_labels: [17, 19, 20, 24, 25, 26, 27, 28, 31, 32, 33]
   discriminators:
-    patch: false  # frames are judged on pretrained features instead
+    patch: false
     base_channels: 12
     num_scales: 1
     num_temporal_scales: 1

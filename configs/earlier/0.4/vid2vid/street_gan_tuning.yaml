@@ -1,6 +1,3 @@
-# vidgen train configs/vid2vid/street_gan_tuning.yaml --set data.root=data/my_drive --init street-gan -o runs/mine
-# Fine-tunes street-gan, or a model like it, on your own labeled drive. `vidgen train DATA --init MODEL` chooses it, and also
-# sets the size and the foreground classes.
 model:
   kind: vid2vid
   num_input_frames: 2
@@ -46,7 +43,7 @@ data:
   root: data/my_drive
   condition:
     labels: {table: discover}
-    instances: labels  # without instance maps, the outlines of the classes take their place
+    instances: labels
   width: 512
   height: 256
 train:

@@ -1,6 +1,3 @@
-# vidgen train configs/vid2vid/street_gan.yaml --set data.root=data/drives -o runs/street_gan
-# vid2vid with all its parts, on the rendered streets of `vidgen data drive --pairs 180 --plain-facades`: first at 256x128,
-# then briefly at 512x256. Continue with vid2vid/street_gan_clips.
 model:
   kind: vid2vid
   num_input_frames: 2
@@ -9,8 +6,7 @@ model:
     ego_motion: true
     num_scales: 2
     max_generated: 0.25
-    foreground_labels: [8, 9, 10, 14, 15, 16, 17, 18]  # vehicles and people
-  # The image discriminator works on pretrained features, and the temporal one on warp errors. They replace the published ones.
+    foreground_labels: [8, 9, 10, 14, 15, 16, 17, 18]
   discriminators: {patch: false, num_temporal_scales: 0}
   features:
     likeness_weight: 8
@@ -33,7 +29,6 @@ model:
     warp_error_gan_weight: 0.1
   past: {from_nothing: 0.6, dropout: 0.05, teacher_forcing: true}
   schedules:
-    # 256x128: single frames, then clips on the model's own past. A step makes one update for each frame of each micro-batch.
     - epochs: 345
       decay_epochs: 3
       frame_only_epochs: 341
@@ -45,7 +40,6 @@ model:
       clip_frames: 16
       max_clip_frames: 16
       grow_every_epochs: 10000
-    # 512x256: only the fine scale learns.
     - epochs: 1
       decay_epochs: 1
       finest_only_epochs: 2

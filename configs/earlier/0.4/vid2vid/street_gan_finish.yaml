@@ -1,5 +1,3 @@
-# vidgen train configs/vid2vid/street_gan_finish.yaml --set data.root=data/drives --init runs/detail -o runs/finish
-# Adapts the fine scale of a model from vid2vid/street_gan_detail to the frames that its coarse scale really draws.
 extends: vid2vid/street_gan_clips
 model:
   features:

@@ -1,4 +1,4 @@
-"""The generator of `street-gan`: two scales for a camera that drives, with a learned flow and a learned occlusion mask.
+"""The generator `driving`: two scales for a camera that drives, with a learned flow and a learned occlusion mask.
 
     mask = 1 - visibility * (1 - max_generated)
 
@@ -40,10 +40,11 @@ from vidgen.models.vid2vid.blocks.agreement import agreement, with_known
 from vidgen.models.vid2vid.blocks.anchor import color_likeness
 from vidgen.models.vid2vid.blocks.ego_flow import EgoFlowBranch
 from vidgen.models.vid2vid.blocks.guidance import reduced_flow
-from vidgen.models.vid2vid.blocks.real_coarse import real_coarse_drawing
 from vidgen.models.vid2vid.discriminators.warp_errors import NUM_FRAMES
+from vidgen.models.vid2vid.earlier.real_coarse import real_coarse_drawing
 from vidgen.models.vid2vid.recurrence import Carry, Drawing, FrameInputs, Layer
-from vidgen.models.vid2vid.settings import Config, Generator
+from vidgen.models.vid2vid.settings import Config
+from vidgen.models.vid2vid.settings.earlier import DrivingSettings
 from vidgen.models.vid2vid.stages import scheduled_stages
 from vidgen.models.vid2vid.windows import ConditionWindow, WindowModel
 from vidgen.types import Batch, Condition, Losses, Output, Phase, Stage, Step
@@ -71,7 +72,7 @@ _HEAD_DEVIATION = 0.001
 class CoarseScale(CompactLayers):
     """Predicts the motion from the label maps, and draws background and foreground."""
 
-    def __init__(self, config: Config, settings: Generator) -> None:
+    def __init__(self, config: Config, settings: DrivingSettings) -> None:
         num_extras = config.channels_per_frame - config.num_labels
         super().__init__(
             config.num_labels,
@@ -238,6 +239,8 @@ def _resting_noise(tile: Tensor, like: Tensor, shift: NoiseShift, motion: Tensor
 class DrivingModel(WindowModel):
     """vid2vid with a `CoarseScale` and perhaps a `FineScale`. Its flow learns apart from its frames."""
 
+    settings: DrivingSettings
+
     def __init__(self, config: Config) -> None:
         super().__init__(config)
         self.add_patch_discriminators()
@@ -301,7 +304,7 @@ class DrivingModel(WindowModel):
 
     @classmethod
     def stages(cls, config: Config, steps_per_epoch: int) -> tuple[Stage, ...]:
-        return scheduled_stages(config, steps_per_epoch, num_scales=config.generator_as(Generator).num_scales)
+        return scheduled_stages(config, steps_per_epoch, num_scales=config.generator_as(DrivingSettings).num_scales)
 
     def generator_phase(self, stage: Stage) -> Phase:
         optimizer = replace(self.generator_optimizer, betas=ADAM_BETAS)

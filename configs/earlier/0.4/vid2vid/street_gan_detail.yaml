@@ -1,5 +1,3 @@
-# vidgen train configs/vid2vid/street_gan_detail.yaml --set data.root=data/drives --init runs/clips -o runs/detail
-# Trains only the fine scale of a model from vid2vid/street_gan_clips, as video super-resolution on crops of the same data.
 extends: vid2vid/street_gan_clips
 model:
   real_coarse_frames: true

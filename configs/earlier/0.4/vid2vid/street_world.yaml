@@ -1,5 +1,3 @@
-# vidgen train configs/vid2vid/street_world.yaml --set data.root=data/street --time-limit 45m -o runs/street_world
-# The model that comes with vidgen as `street-world`: the procedural street at 256x128, narrow enough for a file of 7 MB.
 model:
   kind: vid2vid
   generator: {size: large, max_generated: 0.35}

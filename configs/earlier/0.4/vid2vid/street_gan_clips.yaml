@@ -1,5 +1,3 @@
-# vidgen train configs/vid2vid/street_gan_clips.yaml --set data.root=data/drives --init runs/street_gan -o runs/clips
-# Trains the coarse scale of a model from vid2vid/street_gan on long clips, so that its windows do not fade as a video goes on.
 extends: vid2vid/street_gan
 model:
   generator:
@@ -19,7 +17,6 @@ model:
       clip_frames: 16
       max_clip_frames: 16
       grow_every_epochs: 10000
-    # One step turns the fine scale on. vid2vid/street_gan_detail trains it.
     - {epochs: 1, decay_epochs: 0, finest_only_epochs: 1, clip_frames: 4}
 train:
   steps_per_epoch: 1

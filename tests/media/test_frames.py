@@ -483,7 +483,7 @@ def test_equal_transparent_frames_keep_their_opacity(suffix, tmp_path):
 @pytest.mark.parametrize(
     ("name", "message", "hint"),
     [
-        ("IMG_1.HEIC", "HEIC images are not supported", "PNG or JPEG"),
+        ("IMG_1.JXL", "JXL images are not supported", "PNG or JPEG"),
         ("a.braw", "BRAW videos are not supported", ".mp4 or .mkv"),
     ],
 )

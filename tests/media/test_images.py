@@ -312,7 +312,7 @@ def bad_files(folder: Path) -> dict[str, tuple[Path, str]]:
         "flipped.png": (good[:200] + bytes([good[200] ^ 1]) + good[201:], "damaged"),
         "text.png": (b"hello, world", "not a readable image"),
         "page.jpg": (b"<!DOCTYPE html><html></html>", "contains a web page, not the file that was to be downloaded"),
-        "phone.jpg": (b"\0\0\0\x18ftypheic" + bytes(99), "contains a HEIC image"),
+        "phone.jpg": (b"\0\0\0\x0cJXL " + bytes(99), "contains a JPEG XL image"),
         "empty.png": (b"", "0 bytes"),
         "postscript.png": (
             b"%!PS-Adobe-3.0 EPSF-3.0\n%%BoundingBox: 0 0 10 10\n%%EndComments\nshowpage\n",

@@ -17,6 +17,7 @@ from typing import Any
 
 import cv2
 import numpy as np
+import pillow_heif
 from PIL import ExifTags, Image, ImageCms, ImageColor, ImageOps, ImageSequence, UnidentifiedImageError
 
 from vidgen.errors import InputError, LossyLabelsError
@@ -48,6 +49,7 @@ log = logging.getLogger(__name__)
 # Our errors report Pillow's findings in one line.
 warnings.filterwarnings("ignore", module=r"PIL\.")
 warnings.filterwarnings("ignore", category=Image.DecompressionBombWarning)
+pillow_heif.register_heif_opener(thumbnails=False, depth_images=False, aux_images=False)
 
 ANIMATION_SUFFIX = ".apng"
 SUFFIXES = frozenset(file_types.IMAGES) - {ANIMATION_SUFFIX}
@@ -55,6 +57,9 @@ _FORMATS = tuple(sorted({"GIF", *(kind.reader for kind in file_types.IMAGES.valu
 DPX_EXR_SUFFIXES = (".dpx", ".exr")
 """Frames from scanners and renderers, which Pillow does not decode."""
 _LABEL_FORMATS = ("PNG", "BMP", "TIFF", "PPM", "GIF")
+_HEIF_FORMATS = ("HEIF", "AVIF")
+_WITH_MAIN_IMAGE = ("JPEG", "MPO", "HEIF")
+"""Cameras add previews and further shots to these. They open at the image that viewers show."""
 _PHOTO_QUALITY = 95
 _INVERSE_ORIENTATIONS = {6: 8, 8: 6}
 """The other orientations of EXIF undo themselves."""
@@ -70,6 +75,7 @@ _TIFF_BITS, _TIFF_PHOTOMETRIC = 258, 262
 _FEW_LEVELS = 32
 _TIFF_MIN_IS_WHITE = 0
 _PNG_HEADER_BYTES = 33
+_HEIF_HEADER_BYTES = 1 << 16
 _SRGB_GAMMA, _SAME_GAMMA = 2.2, 0.05
 _VIDEO_GAMMAS = (1.961, 2.8)
 """FFmpeg writes these for the curves of BT.601, BT.709 and BT.2020, and of PAL, whose values vidgen shows as they are."""
@@ -390,7 +396,8 @@ def read_native(path: Path, *, deep: bool = True) -> NativeImage:
         return film.read(path)
     with _opened(path) as image:
         has_deep_colors = _stored_top(image) > 255 and image.mode in ("RGB", "RGBA")
-        codes = _png_color_codes(path) if image.format == "PNG" else b""
+        is_coded_heif = image.format in _HEIF_FORMATS and not image.info.get("icc_profile")
+        codes = _png_color_codes(path) if image.format == "PNG" else _heif_color_codes(path) if is_coded_heif else b""
         _load(path, image)
         if image.mode == "F":
             raise InputError(f"{paths.display(path)}: has floating-point values; expected 8 or 16 bits per channel")
@@ -461,6 +468,13 @@ def _png_color_codes(path: Path) -> bytes:
                 return file.read(4)
             file.seek(int.from_bytes(header[:4], "big") + 4, io.SEEK_CUR)
     return b""
+
+
+def _heif_color_codes(path: Path) -> bytes:
+    """The same of the box colr, for the RGB in full range that decoding gives. Source: ISO/IEC 14496-12, section 12.1.5."""
+    with open(path, "rb") as file:
+        found = re.search(rb"colrnclx\0(.)\0(.)", file.read(_HEIF_HEADER_BYTES), re.DOTALL)
+    return found[1] + found[2] + b"\0\1" if found else b""
 
 
 def _color_of_gamma(image: Image.Image) -> Color | None:
@@ -667,7 +681,7 @@ def encode_like(path: Path, pixels: np.ndarray) -> bytes:
         ImageOps.exif_transpose(image, in_place=True)
         exif[_ORIENTATION_TAG] = orientation
     buffer = io.BytesIO()
-    image.save(buffer, kind, exif=exif, **({"quality": _PHOTO_QUALITY} if kind in ("JPEG", "WEBP") else {}))
+    image.save(buffer, kind, exif=exif, **({"quality": _PHOTO_QUALITY} if kind in ("JPEG", "WEBP", *_HEIF_FORMATS) else {}))
     return buffer.getvalue()
 
 
@@ -704,8 +718,7 @@ def _opened(path: Path, *, several: bool = False) -> Iterator[Image.Image]:
         # The list excludes decoders that start other programs (EPS) or that nobody fuzzes.
         with Image.open(path, formats=_FORMATS) as image:
             integrity.check_size(name, *image.size)
-            # Cameras append a preview to a JPEG, which makes it an MPO.
-            if not several and image.format not in ("JPEG", "MPO") and getattr(image, "n_frames", 1) > 1:
+            if not several and image.format not in _WITH_MAIN_IMAGE and getattr(image, "n_frames", 1) > 1:
                 raise InputError(f"{name}: holds several images", hint="give a video, a .gif or a folder of images")
             yield image
     except InputError:
@@ -713,7 +726,8 @@ def _opened(path: Path, *, several: bool = False) -> Iterator[Image.Image]:
     except Image.DecompressionBombError as error:
         raise InputError(f"{name}: more than {integrity.MAX_PIXELS / 1e6:.0f} million pixels") from error
     except UnidentifiedImageError as error:
-        raise paths.foreign_content(path) or InputError(f"{name}: not a readable image (png, jpg, webp, bmp, tiff, ppm)") from error
+        known = "png, jpg, heic, avif, webp, bmp, tiff, ppm"
+        raise paths.foreign_content(path) or InputError(f"{name}: not a readable image ({known})") from error
     # Decoders raise many kinds of errors for damaged files: OSError, SyntaxError, ValueError, struct.error, zlib.error ...
     except Exception as error:
         raise InputError(f"{name}: damaged image ({error})") from error

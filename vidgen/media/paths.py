@@ -67,9 +67,8 @@ def missing(path: Path) -> InputError:
 
 
 _FOREIGN_KINDS = {
-    **dict.fromkeys((".heic", ".heif", ".avif", ".jxl"), ("images", "PNG or JPEG")),
     **dict.fromkeys((".cr2", ".cr3", ".nef", ".arw", ".dng", ".orf", ".rw2", ".raf"), ("raw images", "PNG or JPEG")),
-    **dict.fromkeys((".cin", ".hdr", ".psd", ".svg", ".tga", ".jp2", ".pdf", ".eps"), ("images", "PNG or JPEG")),
+    **dict.fromkeys((".jxl", ".cin", ".hdr", ".psd", ".svg", ".tga", ".jp2", ".pdf", ".eps"), ("images", "PNG or JPEG")),
     **dict.fromkeys((".r3d", ".braw"), ("videos", ".mp4 or .mkv")),
 }
 
@@ -84,8 +83,6 @@ def foreign_kind(path: Path) -> InputError | None:
 
 
 _SIGNATURES = (
-    (rb".{4}ftyp(hei|mif1|msf1|hev)", "a HEIC image"),
-    (rb".{4}ftypavi[fs]", "an AVIF image"),
     (rb"\xff\x0a|.{4}JXL ", "a JPEG XL image"),
     (rb"\s*<(!doctype html|html|\?xml)", "a web page, not the file that was to be downloaded"),
 )

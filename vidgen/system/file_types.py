@@ -39,6 +39,8 @@ _KINDS = {
     **dict.fromkeys((".jpg", ".jpeg", ".jfif", ".jpe"), FileKind("an image", "JPEG")),
     **dict.fromkeys((".tif", ".tiff"), FileKind("an image", "TIFF")),
     **dict.fromkeys((".ppm", ".pgm"), FileKind("an image", "PPM")),
+    **dict.fromkeys((".heic", ".heif", ".hif"), FileKind("an image", "HEIF")),
+    ".avif": FileKind("an image", "AVIF"),
     ".bmp": FileKind("an image", "BMP"),
     **dict.fromkeys((".yaml", ".yml"), FileKind("a configuration file")),
     **dict.fromkeys((".safetensors", ".pth", ".pt", ".ckpt"), FileKind("a weights file")),

@@ -105,11 +105,13 @@ def test_a_small_data_window_lies_on_black(tmp_path):
 
 
 def test_a_position_is_never_kept_and_an_anonymized_result_keeps_only_the_credits(tmp_path):
-    source = open_source(exr(tmp_path / "a.exr", layer(""), latitude=48.2, owner="Ada", comments="at 48.2082 16.3738"))
+    source = open_source(
+        exr(tmp_path / "a.exr", layer(""), latitude=48.2, owner="Ada", comments="Take 3", note="at 48.2082 16.3738")
+    )
     plain = OpenEXR.File(str(copied(source, tmp_path / "b.exr")))
     hidden = OpenEXR.File(str(copied(anonymized(source), tmp_path / "c.exr")))
-    assert plain.header().keys() & {"latitude", "owner", "comments"} == {"owner", "comments"}
-    assert hidden.header().keys() & {"latitude", "owner", "comments"} == {"owner"}
+    assert plain.header().keys() & {"latitude", "owner", "comments", "note"} == {"owner", "comments"}
+    assert hidden.header().keys() & {"latitude", "owner", "comments", "note"} == {"owner"}
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="other systems allow only Unicode in names")

@@ -36,6 +36,8 @@ SUFFIXES = frozenset(file_types.VIDEOS)
 _CLOCK_FORMATS = ("mpegts", "mpeg")
 _LOSSLESS_CODECS = frozenset({"ffv1", "png", "apng", "rawvideo", "huffyuv", "ffvhuff", "utvideo"})
 _CODECS_WITH_HIDDEN_FRAMES = frozenset({"vp8", "libvpx"})
+_MAX_STEPS_BACK = 8
+"""If a frame comes earlier than this before the last one, the clock has restarted, as in joined recordings."""
 _MAX_UNTIMED = 16
 
 
@@ -140,6 +142,8 @@ def _packet_times(container: Any, stream: Any, is_truncated: bool) -> list[int] 
             return None
         if not packet.is_discard:
             times.append(packet.pts)
+        if last_dts is not None and packet.dts is not None and packet.dts < last_dts:
+            return None
         last_dts = packet.dts
         if first is None:
             first = next((frame.pts for frame in _decoded(stream, packet) or ()), None)
@@ -271,6 +275,7 @@ def _timed_frames(container: Any, stream: Any, damage: _Damage | None = None) ->
     ordered = _times_in_order(stream) if _lacks_times(container, stream) else None
     untimed: list[Any] = []
     last: int | None = None
+    offset = 0
     for frame in _frames(container, stream, damage):
         stated = frame.pts if ordered is None else next(ordered, None)
         if last is None and stated is None and len(untimed) < _MAX_UNTIMED:
@@ -281,7 +286,9 @@ def _timed_frames(container: Any, stream: Any, damage: _Damage | None = None) ->
             yield from ((early, first - (len(untimed) - index) * step) for index, early in enumerate(untimed))
             last = first
         else:
-            last = stated if stated is not None and stated > last else last + (step if stated is None else 1)
+            if stated is not None and stated + offset < last - _MAX_STEPS_BACK * step:
+                offset = last + step - stated
+            last = last + step if stated is None else max(stated + offset, last + 1)
         yield frame, last
     if last is None:
         start = stream.start_time or 0

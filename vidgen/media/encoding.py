@@ -433,6 +433,7 @@ class VideoWriter:
         for copy in self._copies:
             copy.finish(self._end)
         self._container.close()
+        tracks.complete(self.path, self.name, self._copies)
 
     def _release(self) -> None:
         """Close the file, and end the encoder's threads, which live as long as its stream or any of its packets."""

@@ -476,8 +476,8 @@ def _stored_values(pixels: np.ndarray, color: Color, suffix: str) -> np.ndarray:
 
 def _inherit_attributes(spec: Any, own: Any, inheritance: Inheritance) -> None:
     for name, item in _attributes(own).items():
-        is_harmless = name in _HARMLESS and not (name in ("Artist", "Copyright") and states_position(str(item.value)))
-        if is_harmless if inheritance.is_anonymized else not states_position("", name):
+        text = item.value if isinstance(item.value, str) else ""
+        if (name in _HARMLESS or not inheritance.is_anonymized) and not states_position(text, name):
             spec.extra_attribs.add_or_replace(item)
 
 

@@ -271,7 +271,7 @@ def kept_exif(path: Path, *, is_anonymized: bool) -> Image.Exif:
     """The EXIF data for the result of an image: no position, no thumbnail, and only the credits if it hides someone."""
     own, kept = _read_exif(path), Image.Exif()
     for tag in _CREDITS if is_anonymized else (*_CREDITS, *_CAMERA_TAGS):
-        if isinstance(text := own.get(tag), str) and text.strip("\0 ") and not (is_anonymized and states_position(text)):
+        if isinstance(text := own.get(tag), str) and text.strip("\0 ") and not states_position(text):
             kept[tag] = text.encode("latin-1")  # as it was stored; Pillow would write ? for all but ASCII
     details = {tag: value for tag, value in own.get_ifd(ExifTags.IFD.Exif).items() if _is_kept_detail(tag, value)}
     if details and not is_anonymized:
@@ -281,7 +281,7 @@ def kept_exif(path: Path, *, is_anonymized: bool) -> Image.Exif:
 
 def _is_kept_detail(tag: int, value: Any) -> bool:
     """Cameras write values that do not fit their tags, which Pillow then cannot write."""
-    if tag in _UNKEPT_DETAILS:
+    if tag in _UNKEPT_DETAILS or (isinstance(value, str | bytes) and states_position(value)):
         return False
     trial = Image.Exif()
     trial[ExifTags.IFD.Exif] = {tag: value}

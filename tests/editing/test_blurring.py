@@ -3,13 +3,21 @@
 from fractions import Fraction
 from pathlib import Path
 
+import av
 import numpy as np
 import pytest
+from PIL import Image
 
 import vidgen
 from tests.animation.moving_scenes import texture
+from tests.media.test_film import exr
+from tests.media.test_planning import video
 from tests.scenes import scene_of
+from vidgen.editing.albums import edit_album
+from vidgen.editing.options import EffectOptions
+from vidgen.errors import InputError
 from vidgen.labeling.prompts import with_classes
+from vidgen.labeling.words import NotFoundError
 from vidgen.media.color import Color
 from vidgen.media.frames import open_sink, open_source
 from vidgen.media.places import table_path
@@ -187,3 +195,92 @@ def test_an_object_that_is_gone_is_not_followed():
     frames[4:], maps[4:] = texture(96, 320)[:, :200], 0
     masks = BridgedMasks(scene_of(maps, frames), Selection((1,)), Selection())
     assert not any(masks(index).any() for index in range(4, 12))
+
+
+def signs(count, *places):
+    """A fixed camera sees signs, each at a function of the frame's index that gives its (top, left, side)."""
+    frames, maps = np.stack([texture(96, 200)] * count), np.zeros((len(places), count, 96, 200), np.uint8)
+    for number, place in enumerate(places):
+        for index in range(count):
+            top, left, side = place(index)
+            printed = np.random.default_rng(number).integers(0, 2, (side // 2, side // 2, 1)).repeat(2, 0).repeat(2, 1)
+            frames[index, top : top + side, left : left + side] = 255 * printed
+            maps[number, index, top : top + side, left : left + side] = 1
+    return frames, maps
+
+
+def hidden(maps, frames, classes=(1,), parts=()):
+    masks = BridgedMasks(scene_of(maps, frames), Selection(classes), Selection(parts))
+    return np.stack([masks(index) for index in range(len(maps))])
+
+
+@pytest.mark.parametrize("parts", [(), (1,)], ids=["signs", "faces"])
+def test_a_small_object_is_followed_beside_a_large_one(parts):
+    frames, (near, far) = signs(12, lambda _: (10, 4, 70), lambda _: (36, 120, 12))
+    assert hidden(near | far * (np.arange(12) < 4)[:, None, None], frames, parts=parts)[far > 0].all()
+
+
+def test_a_small_object_is_followed_although_it_touches_a_large_one():
+    frames, (near, far) = signs(12, lambda _: (10, 4, 70), lambda _: (36, 74, 12))
+    assert hidden(near + 2 * far * (np.arange(12) < 4)[:, None, None], frames, (1, 2))[far > 0].all()
+
+
+def test_an_object_stays_hidden_if_its_mask_jumps_to_a_neighbor():
+    frames, (left, right) = signs(12, lambda _: (30, 40, 20), lambda _: (30, 64, 20))
+    assert hidden(np.concatenate([left[:6], right[6:]]), frames)[(left | right) > 0].all()
+
+
+def test_an_object_is_found_again_behind_someone_who_passes():
+    frames, (sign,) = signs(14, lambda index: (30, 40 + 2 * index, 20))
+    frames[6:10, :, 30:100] = 90
+    assert hidden(sign * (np.arange(14) < 3)[:, None, None], frames)[sign > 0].all()
+
+
+def test_neither_a_speck_nor_a_track_that_has_slipped_onto_the_background_is_followed():
+    frames, (sign,) = signs(16, lambda index: (30, 10 + 6 * index, 20))
+    frames[7:], sign[9:], sign[4, 80:85, 150:155] = texture(96, 200), 0, 1
+    assert not hidden(sign, frames)[9:].any()
+
+
+@pytest.mark.mostly_long
+@pytest.mark.parametrize(
+    "edit", [{"background": "blur", "select": "2"}, {"background": "green", "select": "2"}, {"remove": "2"}, {"plate": "p.mkv"}]
+)
+def test_no_second_track_shows_what_an_edit_hides(edit):
+    video(Path("clip.mkv"), size=(96, 128), num_tracks=2)
+    write("maps/", post_and_sign(4)[1], kind="labels")
+    out = None if "plate" in edit else "out.mkv"
+    with pytest.raises(InputError, match="would lose its further video track"):
+        vidgen.edit("clip.mkv", out, labels="maps", **edit)
+    with av.open(vidgen.edit("clip.mkv", out, labels="maps", allow_loss=True, **edit)["output"]) as result:
+        assert len(result.streams.video) == 1
+
+
+def test_no_pass_shows_what_is_removed():
+    exr("a.exr", {name: np.ones((96, 128), np.float32) for name in "RGBZ"})
+    write("maps/", post_and_sign(1)[1], kind="labels")
+    with pytest.raises(InputError, match="would lose its channels Z"):
+        vidgen.edit("a.exr", "b.exr", labels="maps", remove="1")
+
+
+def test_the_plate_of_a_blurred_background_is_blurred():
+    frames, maps = post_and_sign(1)
+    write("clip/", frames)
+    write("maps/", maps, kind="labels")
+    vidgen.edit("clip", "out/", labels="maps", select="2", background="blur", plate="plate/")
+    assert max(read(name)[0][INSIDE].std() for name in ("out", "plate")) < 0.1 * frames[0][INSIDE].std()
+
+
+def test_a_photo_without_the_subject_is_all_background():
+    frame = post_and_sign(1)[0][0]
+    write("photos/", [frame])
+    Image.fromarray(frame[:90]).save("photos/z.png")
+
+    def edit_photo(photo, out):
+        if photo.stem == "z":
+            raise NotFoundError("found no people")
+        write(out, [frame])
+        return {"overlooked": {}}
+
+    edit_album(open_source("photos"), "out/", edit_photo, effects=EffectOptions(background="blur"), overwrite=False)
+    assert read("out/z.png")[0][INSIDE].std() < 0.1 * frame[INSIDE].std()

@@ -1,16 +1,25 @@
 """Edits a folder of photos of several sizes, which cannot be one clip, photo by photo."""
 
+import functools
 import logging
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, TypeGuard
 
+import numpy as np
+
+from vidgen.editing.backdrops import open_backdrop
+from vidgen.editing.options import EffectOptions, obscured_names
+from vidgen.editing.retouched_source import RetouchedSource
 from vidgen.errors import ConfigError
 from vidgen.labeling.runs import runs_of
 from vidgen.labeling.words import NotFoundError
 from vidgen.media import images, paths
 from vidgen.media.anonymity import anonymized
 from vidgen.media.frames import FrameSource, ImageSource, open_source, output_place, write_edited
+from vidgen.models.scene.edits import Backdrop, Edit, Maps, Selection
+from vidgen.models.scene.renderer import Renderer
+from vidgen.models.scene.store import Scene
 from vidgen.system import durable, progress
 
 log = logging.getLogger(__name__)
@@ -26,11 +35,10 @@ def is_album(source: FrameSource) -> TypeGuard[ImageSource]:
     )
 
 
-def edit_album(album: ImageSource, out: str | Path, edit_photo: EditPhoto, *, is_hiding: bool, overwrite: bool) -> dict[str, Any]:
-    """Write all photos into a folder, or none. One that lacks the objects is named, and written as it is.
-
-    Args:
-        is_hiding: whether the edit obscures something. Such a photo is then `anonymized` like the others.
+def edit_album(
+    album: ImageSource, out: str | Path, edit_photo: EditPhoto, *, effects: EffectOptions, overwrite: bool
+) -> dict[str, Any]:
+    """Write all photos into a folder, or none. One that lacks the objects is named.
 
     Raises:
         ConfigError: the output is no folder.
@@ -57,8 +65,22 @@ def edit_album(album: ImageSource, out: str | Path, edit_photo: EditPhoto, *, is
                 unchanged.append(str(file))
                 if len(unchanged) == album.count():
                     raise NotFoundError(f"{error}, nor in the other photos") from error
-                log.warning("%s, so the photo is left unchanged", error)
-                photo = anonymized(open_source(file)) if is_hiding else open_source(file)
-                write_edited(photo, (frame.pixels for frame in photo), folder / f"{stem}.png")
+                log.warning(
+                    "%s, so %s", error, "all of the photo is background" if effects.background else "the photo is left unchanged"
+                )
+                _write_without_objects(open_source(file), effects, folder / f"{stem}.png")
     runs = {name: runs_of(indices) for name, indices in overlooked.items()}
-    return {"output": str(out), "frames": album.count(), "unchanged": unchanged, "overlooked": runs}
+    return {"output": str(out), "frames": album.count(), "unchanged": [] if effects.background else unchanged, "overlooked": runs}
+
+
+def _write_without_objects(photo: FrameSource, effects: EffectOptions, out: Path) -> None:
+    """Such a photo is `anonymized` like the others, and all of it is background."""
+    if obscured_names(effects) or effects.background:
+        photo = anonymized(photo)
+    pixels = photo.read(0, 1)[0].pixels
+    if effects.background:
+        renderer = Renderer(Scene(1, photo.size, lambda _: Maps(np.zeros(photo.size, np.uint8)), lambda: lambda _: pixels))
+        edit = Edit(backdrop=Backdrop(Selection(), open_backdrop(effects.background, photo)))
+        write_edited(RetouchedSource(photo, functools.partial(renderer.carry, edit=edit)), [renderer.frame(0, edit)], out)
+    else:
+        write_edited(photo, [pixels], out)

@@ -21,7 +21,7 @@ from vidgen.errors import ConfigError, InputError
 from vidgen.labeling.words import class_named, names_identifier, single_names
 from vidgen.media import labels as tables
 from vidgen.media import paths
-from vidgen.media.anonymity import anonymized
+from vidgen.media.anonymity import retouched
 from vidgen.media.frames import (
     FOLDER_FRAME_RATE,
     FrameSource,
@@ -132,8 +132,8 @@ class Editor(Renderer):
             places += [output_place(out, kind="labels") for out in self._map_paths(labels)]
             places += [sidecar_place(labels), durable.Output(table_path(labels))]
         clip, timing, count = self.sources.clip, self.sources.timing, self.scene.num_frames
-        if clip is not None and edit.obscured:
-            clip = timing = anonymized(clip)
+        if clip is not None and (edit.hides_something or plate is not None):
+            clip = timing = retouched(clip, is_anonymized=bool(edit.obscured or edit.backdrop))
         if clip is not None:
             plan_results(clip, request, video, plate, cutout)
         with durable.claim(places, inputs=[*self.sources.files, *inputs], overwrite=overwrite) as claim, durable.together():

@@ -1,4 +1,4 @@
-"""Marks a clip whose results hide someone, so that they take over nothing that would give the person or the place away."""
+"""Marks a clip whose results hide something, so that they take over nothing that would give it away."""
 
 import copy
 from dataclasses import replace
@@ -6,10 +6,15 @@ from dataclasses import replace
 from vidgen.media.sources import FrameSource
 
 
-def anonymized(source: FrameSource) -> FrameSource:
-    """The same frames, whose results get no position, and no picture but the one that is written; see `tracks.Origin`."""
-    other = copy.copy(source)
-    other.is_anonymized = True
-    other.origin = source.origin and replace(source.origin, is_anonymized=True)
-    other.audio = source.audio and replace(source.audio, is_anonymized=True)
+def retouched(source: FrameSource, *, is_anonymized: bool = False) -> FrameSource:
+    """The same frames, whose results get no picture but the one that is written: other tracks and passes show what is gone."""
+    other, marks = copy.copy(source), {"is_retouched": True, "is_anonymized": is_anonymized}
+    other.is_retouched, other.is_anonymized = True, is_anonymized
+    other.origin = source.origin and replace(source.origin, **marks)
+    other.audio = source.audio and replace(source.audio, **marks)
     return other
+
+
+def anonymized(source: FrameSource) -> FrameSource:
+    """The same frames, `retouched`, whose results also get nothing that cannot be searched for a position; see `tracks.Origin`."""
+    return retouched(source, is_anonymized=True)

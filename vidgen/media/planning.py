@@ -251,8 +251,8 @@ def _with_stills(plan: Plan, source: FrameSource, request: Request) -> Plan:
     is_same_type = plan.suffix == first.suffix.lower()
     if (not is_same_type or source.is_anonymized) and header.has_attributes(besides_harmless=is_same_type):
         losses[f"{first.suffix[1:].upper()} headers"] = Cause.MEANT
-    # They would show what was blurred, or no longer match the picture.
-    has_layers = is_same_type and not source.is_anonymized and (request.size or source.size) == source.size
+    # They would show what was hidden, or no longer match the picture.
+    has_layers = is_same_type and not source.is_retouched and (request.size or source.size) == source.size
     losses |= dict.fromkeys(_beside_the_picture(source, header, has_layers), Cause.UNEXPECTED if is_same_type else Cause.FORMAT)
     tags |= {"timecode": header.timecode} if header.timecode else {}
     return replace(plan, tags=tags, inheritance=film.Inheritance(source.is_anonymized, has_layers, source.window), losses=losses)

@@ -70,6 +70,7 @@ class FrameSource(ABC):
         frame_names: names for results made from image files, without suffix; None if frames have no names.
         has_clock: whether the file states when its frames are shown; images only have the rate that they were given.
         damage: what is wrong with the file, once it was read with `allow_truncated`; None otherwise.
+        is_retouched: whether something was taken out of the frames, which its other tracks and channels still show.
         is_anonymized: whether the frames hide someone; see `vidgen.media.anonymity`.
         window: of frames that are read with their overscan, where they lie in their files.
         num_before, num_after: of a part of a video, how many frames of the file come before and after it.
@@ -88,6 +89,7 @@ class FrameSource(ABC):
     frame_names: tuple[str, ...] | None = None
     has_clock: bool = False
     damage: str | None = None
+    is_retouched: bool = False
     is_anonymized: bool = False
     window: film.Window | None = None
     num_before: int = 0

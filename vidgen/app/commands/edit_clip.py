@@ -173,7 +173,7 @@ class Edit(EditOptions, EffectOptions, Consent, Compute, _Former):
             return self.changed(clip=photo, out=out)._run_clip(kept, keep_maps=False)
 
         out = self.out or f"{result_beside(self.clip, '', '-edited')}/"
-        return edit_album(album, out, edit_photo, is_hiding=bool(obscured_names(self)), overwrite=self.overwrite)
+        return edit_album(album, out, edit_photo, effects=self, overwrite=self.overwrite)
 
     def _run_clip(self, kept: KeptMaps, *, keep_maps: bool = True) -> dict[str, Any]:
         """Edit one clip. The result names its objects as they were typed, although more of them may be hidden."""
@@ -245,9 +245,11 @@ class Edit(EditOptions, EffectOptions, Consent, Compute, _Former):
     def _check_results(self, clip: FrameSource) -> None:
         """Refuse damage and losses before anything is tracked."""
         from vidgen.editing.clips import plan_results
-        from vidgen.media.anonymity import anonymized
+        from vidgen.media.anonymity import retouched
 
-        clip = anonymized(clip) if self.blur or self.pixelate else clip
+        is_anonymized = bool(self.blur or self.pixelate or self.background)
+        if is_anonymized or self.remove or self.paint or self.set_class or self.plate:
+            clip = retouched(clip, is_anonymized=is_anonymized)
         plan_results(clip, self._request, self._video(clip), self.plate, self.cutout)
 
     def _video(self, clip: FrameSource) -> str | None:

@@ -169,3 +169,8 @@ class Edit:
     def is_empty(self) -> bool:
         """Whether it names nothing to change."""
         return not (self.objects or self.repaint or self.new_classes or self.obscured or self.backdrop)
+
+    @property
+    def hides_something(self) -> bool:
+        """Whether it takes something out of sight, rather than only moving it."""
+        return bool(self.obscured or self.backdrop or self.repaint or self.new_classes or any(item.gone for item in self.objects))

@@ -75,9 +75,9 @@ class Renderer:
         return repainted(arranged_maps(self.scene, arrange(self.scene, edit, index), index), edit, index)
 
     def plate(self, index: int, edit: Edit) -> np.ndarray:
-        """The frame without the objects of an edit."""
+        """The frame without the objects of an edit. A background that the edit blurs is blurred here too."""
         hole = Selection.union(edit.objects).mask(self.scene.maps(index))
-        return self._compositor(index, edit).composite(index, edit, Arrangement(hole))
+        return _as_plate(self._compositor(index, edit).composite(index, edit, Arrangement(hole)), edit)
 
     def cutout(self, index: int, edit: Edit) -> np.ndarray:
         """The objects of an edit where they were filmed, uint8 [H,W,4] with straight alpha."""
@@ -106,7 +106,9 @@ class Renderer:
         else:
             arrangement = arrange(self.scene, edit, index)
         frame = self._compositor(index, edit).carry(filmed, index, edit, arrangement)
-        if edit.backdrop is not None and not is_plate:
+        if is_plate:
+            frame = _as_plate(frame, edit)
+        elif edit.backdrop is not None:
             subjects = grown(edit.backdrop.subjects.mask(arranged_maps(self.scene, arrangement, index)), edit.grow)
             # A new background is opaque, and has nothing beyond sRGB.
             behind = out_of_focus(frame, subjects) if edit.backdrop.frames is None else _opaque_black(frame)
@@ -142,6 +144,11 @@ class Renderer:
             mask = item.area.mask(maps) | self.hidden_mask(index, item.area)
             frame = obscured(frame, grown(mask, max(0, edit.grow)), item.style, self._block(item))
         return frame
+
+
+def _as_plate(frame: np.ndarray, edit: Edit) -> np.ndarray:
+    is_blurred = edit.backdrop is not None and edit.backdrop.frames is None
+    return out_of_focus(frame, np.zeros(frame.shape[:2], bool)) if is_blurred else frame
 
 
 def _opaque_black(frame: np.ndarray) -> np.ndarray:

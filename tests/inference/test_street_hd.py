@@ -4,6 +4,7 @@ import errno
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
@@ -20,6 +21,7 @@ from vidgen.errors import ConfigError
 from vidgen.inference.explanation import Explanation
 from vidgen.inference.model import Options
 from vidgen.models.networks.optional import optional_weights
+from vidgen.models.vid2vid import recurrence
 from vidgen.models.weights.checkpoints import shipped
 
 pytestmark = pytest.mark.long
@@ -88,6 +90,12 @@ def test_a_standing_camera_keeps_its_picture(model):
     first, *_, before, last = drawn(model, *[drive(5)[0].labels] * 20)
     assert np.abs(last - before).mean() < 0.1
     assert np.abs(last - first).mean() < 2
+
+
+def test_a_file_and_a_session_get_their_frames_from_the_recurrence(model, monkeypatch):
+    compose, maps = recurrence.compose, [scene.labels for scene in drive(8, 2)]
+    monkeypatch.setattr(recurrence, "compose", lambda drawing, *past: compose(replace(drawing, image=drawing.warped * 0), *past))
+    assert np.ptp(drawn(model, *maps)[0]) == np.ptp(model.session(SIZE).step(maps[0])) == 0
 
 
 def test_bf16_draws_the_same_street(model):

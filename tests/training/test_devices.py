@@ -15,6 +15,7 @@ from tests import media_clips, simulated_gpu, tiny
 from tests.animation.moving_scenes import waterfall
 from vidgen.animation.video_texture.training import CONFIGS as CLIP_CONFIGS
 from vidgen.app import cli
+from vidgen.data.drives import Drive
 from vidgen.data.street import Street
 from vidgen.media.images import read_image, write_png
 from vidgen.models.networks.compact import LabelWindow, default_blocks, default_widths
@@ -161,16 +162,16 @@ def test_every_stage_trains_and_the_model_draws_the_same_as_on_the_cpu(device, p
     assert np.abs(_pixels(tmp_path / "fast", 1) - _pixels(tmp_path / "here", 1)).mean() < 4  # later frames add up their rounding
 
 
-def test_the_included_street_draws_at_1024x512(device, precision):
-    labels = [frame.labels for frame in Street(0, 512, 1024).frames(2)]
+def test_the_included_street_draws_at_1024x512_in_float32(device):
+    labels = [frame.labels for frame in Drive(size=(512, 1024)).frames(2)]
     there, here = (
-        vidgen.load("street-world", device=name, precision=kind, backend="torch").session((512, 1024), work_size="input")
-        for name, kind in ((device, precision), ("cpu", "fp32"))
+        vidgen.load("street-hd", device=name, precision=kind, backend="torch").session((512, 1024), work_size="input")
+        for name, kind in ((device, "auto"), ("cpu", "fp32"))
     )
     for frame in labels:
         expected = here.step(frame).astype(int)
         assert expected.std() > 10
-        assert np.abs(there.step(frame) - expected).mean() < 2
+        assert np.abs(there.step(frame) - expected).mean() < 0.5
 
 
 @pytest.mark.parametrize(

@@ -145,6 +145,8 @@ def _of_weights(
         runtime.prepare(network)
     translator = card.build_for(found, file, networks)
     fill(translator, found, file)
+    if translator.is_sensitive_to_rounding and precision == "auto" and runtime.device.type != "cpu":
+        runtime = Runtime.choose(device, "fp32", threads)
     runtime.prepare(translator)
     runtime.prepare_for_use(translator)
     facts = facts_of(card, translator, str(file))

@@ -1,7 +1,7 @@
 """Runs the steps of any model over a video, so that several frames are worked on at once.
 
     most models    decode ─► build the condition ─► network ─► finish
-    street-hd      decode ─► build the condition ─► read, decide ─► draw (several frames at once) ─► blend ─► finish
+    street-hd      decode ─► build the condition ─► read, decide ─► draw (several frames at once) ─► recurrence ─► finish
     street         read ─► plan ─► draw and light ─► network
 
 Each step gets its frames in their order, so threads change no pixel. Only a few frames wait between two steps.

@@ -370,13 +370,13 @@ def test_the_compiled_background_is_the_plain_one():
 
 @pytest.mark.long
 @pytest.mark.usefixtures("small_kernels")
-def test_the_compiled_blend_is_the_plain_one():
+def test_the_compiled_warp_is_the_plain_one():
     torch.manual_seed(0)
-    (image, previous), mask = 2 * torch.rand(2, 2, 3, 48, 72) - 1, torch.rand(2, 1, 12, 18)
+    image, previous = 2 * torch.rand(2, 2, 3, 48, 72) - 1
     flow = 6 * torch.randn(2, 2, 48, 72)
     with torch.inference_mode():
-        compiled = fast.blended(image, previous, flow, mask)
-    assert 0 < (compiled - decoder.blended(image, previous, flow, mask)).abs().max() < 3e-3
+        compiled = fast.past_of(image, previous, flow)
+    assert 0 < (compiled - decoder.past_of(image, previous, flow)).abs().max() < 3e-3
 
 
 @pytest.mark.long

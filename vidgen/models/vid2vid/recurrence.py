@@ -11,7 +11,7 @@ Source: Wang et al., "Video-to-Video Synthesis", NeurIPS 2018, equations 4 and 9
 from abc import abstractmethod
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import torch
 from torch import Tensor, nn
@@ -59,6 +59,7 @@ class FrameInputs:
         scale, num_scales: the scale to draw, 0 being the coarsest, and how many there are.
         coarse: this frame at the next coarser scale.
         training: None in use.
+        ahead: what the generator's own steps have made of this frame while they read ahead; None if it has to do that now.
     """
 
     now: Tensors
@@ -71,6 +72,7 @@ class FrameInputs:
     num_scales: int = 1
     coarse: Composition | None = None
     training: Training | None = None
+    ahead: Any = None
 
     @property
     def previous(self) -> Tensor:
@@ -236,6 +238,8 @@ class Recurrence(Translator[Carry]):
             drawing = self.draw(seen)
             scales.append(compose(drawing, seen.previous if seen.past else None, seen.raw_only))
             memory |= drawing.memory
+        if inputs.ahead is not None and self.num_past_frames == 1:  # steps only read their frames, so the past needs no copy
+            return scales[-1], tuple(each.frame.unsqueeze(1) for each in scales), memory
         past = tuple(self._appended(frames, scales[scale].frame, begins) for scale, frames in enumerate(inputs.past))
         return scales[-1], past, memory
 
@@ -261,6 +265,10 @@ class Recurrence(Translator[Carry]):
     def translate(self, condition: Condition, carry: Carry | None = None) -> tuple[Output, Carry]:
         return self._generate(condition, carry or Carry(), self.num_active_scales)
 
+    def finish(self, condition: Condition, carry: Carry | None, ahead: Any) -> tuple[Output, Carry]:
+        """`translate` one frame, of which the generator's `steps` have done the part that needs no earlier frame."""
+        return self._generate(condition, carry or Carry(), self.num_active_scales, ahead=ahead)
+
     def prime(self, condition: Condition, frames: Tensor) -> Carry | None:
         if self.num_past_frames == 0:
             return None
@@ -273,13 +281,20 @@ class Recurrence(Translator[Carry]):
         return [max(0, time) for time in range(num_frames - self.num_past_frames, num_frames)]
 
     def _generate(
-        self, condition: Condition, carry: Carry, num_scales: int, training: Training | None = None, fresh: Tensor | None = None
+        self,
+        condition: Condition,
+        carry: Carry,
+        num_scales: int,
+        training: Training | None = None,
+        fresh: Tensor | None = None,
+        ahead: Any = None,
     ) -> tuple[Output, Carry]:
         """Generate the frames of a condition one after the other.
 
         Args:
             training: that of the first frame.
             fresh: bool [B,1,1,1], the videos that begin here although the carry has a past for them.
+            ahead: see `FrameInputs`.
         """
         begins = fresh
         if carry.num_frames == 0:
@@ -297,7 +312,9 @@ class Recurrence(Translator[Carry]):
                 previous.append(carry.past[-1][:, -1].detach())
 
             now = frame_of(condition, time)
-            inputs = FrameInputs(now, carry.before, carry.past, carry.memory, begins, carry.num_frames, num_scales=num_scales)
+            inputs = FrameInputs(
+                now, carry.before, carry.past, carry.memory, begins, carry.num_frames, num_scales=num_scales, ahead=ahead
+            )
             if training is not None:
                 inputs = self._for_training(inputs, replace(training, time=training.time + time))
             composition, past, memory = self._advance(inputs, begins)

@@ -8,6 +8,7 @@ import torch
 from torch import Tensor
 
 from vidgen.media.imaging.interpolation import interpolated
+from vidgen.models.networks import planes
 from vidgen.models.vid2vid.generators.street_hd import background, fast, grids
 from vidgen.models.vid2vid.generators.street_hd.background import Scenery
 from vidgen.models.vid2vid.generators.street_hd.catalog import CAMERA_HEIGHT_M, GROUND, NUM_HOUSES, TEXTURE_SAMPLE_HEIGHT, Surface
@@ -35,7 +36,9 @@ class Sky:
         is_sky = (picture.surfaces[0] == Surface.SKY).float().cpu().numpy()
         softness = cv2.resize(picture.softness[0, 0].cpu().numpy(), is_sky.shape[::-1])
         share = torch.from_numpy(is_sky + softness * (cv2.blur(is_sky, (3, 3)) - is_sky))[None, None].to(picture.flow.device)
-        self._before = share if self._before is None else fast.blended(share, self._before, picture.flow, shown.mask)
+        if self._before is not None:
+            share = planes.blend(share, fast.past_of(share, self._before, picture.flow), shown.mask)
+        self._before = share
         return self._before[0, 0].cpu().numpy()
 
 

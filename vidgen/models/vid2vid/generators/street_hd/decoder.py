@@ -113,11 +113,6 @@ def past_of(image: Tensor, previous: Tensor, flow: Tensor) -> Tensor:
     return planes.clamp_to_neighbors(warp_bicubic(previous, flow), image.detach())
 
 
-def blended(image: Tensor, previous: Tensor, flow: Tensor, mask: Tensor) -> Tensor:
-    """Blend an image with its `past_of`, by a mask of any size."""
-    return planes.blend(image, past_of(image, previous, flow), grids.resized(mask, image.shape[2:]))
-
-
 def with_round_poles(shading: Shading, light: Tensor) -> Shading:
     """Multiply the gain of the poles, which is the last one, by `outlines.pole_light`."""
     others, of_poles = shading.gains.tensor_split([-1], dim=1)

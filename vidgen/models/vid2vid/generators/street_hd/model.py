@@ -21,7 +21,17 @@ from vidgen.models.networks import noise
 from vidgen.models.networks.encoding import fold_time
 from vidgen.models.networks.warps import warp_bicubic
 from vidgen.models.translators.base import Networks
-from vidgen.models.vid2vid.generators.street_hd import catalog, decoder, grids, losses, perception, steps, track_management, tracks
+from vidgen.models.vid2vid.generators.street_hd import (
+    catalog,
+    decoder,
+    fast,
+    grids,
+    losses,
+    perception,
+    steps,
+    track_management,
+    tracks,
+)
 from vidgen.models.vid2vid.generators.street_hd.catalog import CLIPS, MISTAKES, OBJECT_CROPS, SEQUENCES, TEXTURE_VIEWS
 from vidgen.models.vid2vid.generators.street_hd.foreground import Cast
 from vidgen.models.vid2vid.generators.street_hd.layers import BLOCK_PX
@@ -62,6 +72,7 @@ class StreetHdModel(Vid2Vid):
     max_size = (1024, 2048)
     reads_areas = False
     takes_paints = True
+    is_sensitive_to_rounding = True
     look_ahead_seconds = 0.5
 
     def __init__(self, config: Config) -> None:
@@ -98,9 +109,28 @@ class StreetHdModel(Vid2Vid):
         return {**perception.first_memory(size), "tracks": both, "fits": Cast.empty().fits, "town": torch.zeros(1, 1)}
 
     def steps(self, look_ahead: int, fps: float) -> StreetSteps:
-        return StreetSteps(self.network, look_ahead, 1 / fps, self.fixed_mask)
+        return StreetSteps(self, self.network, look_ahead, 1 / fps)
 
     def draw(self, inputs: FrameInputs) -> Drawing:
+        if inputs.ahead is None:
+            scene, picture, town, extras = self._picture(inputs)
+        else:
+            (scene, picture), town, extras = inputs.ahead, torch.ones_like(inputs.memory["town"]), {}
+
+        blending = self.network.blending(picture, inputs.previous, self.fixed_mask)
+        mask = grids.resized(blending.mask, picture.image.shape[2:])
+        past = fast.past_of(picture.image, inputs.previous, picture.flow)
+
+        assert scene.cast is not None
+        both = torch.cat([scene.estimate.tracks.table, scene.cast.confirmed.table], dim=2)
+        fits = F.pad(scene.cast.fits, (0, 0, 0, tracks.NUM_TRACKS - scene.cast.fits.shape[1]))
+        memory = {**scene.estimate.memory, "tracks": both, "fits": fits, "town": town, **scene.report}
+        return Drawing(
+            picture.image, picture.flow, mask, past, memory=memory, extras=extras | {"mask_logits": blending.mask_logits}
+        )
+
+    def _picture(self, inputs: FrameInputs) -> tuple[Scene, Picture, Tensor, dict[str, Tensor]]:
+        """Take the steps of a frame at once. Also return the number of its town, and what losses and explanations need."""
         town = torch.ones_like(inputs.memory["town"])
         if inputs.training is None:
             seed = noise.seed_of(inputs.now["noise"]) if "noise" in inputs.now else 0
@@ -118,19 +148,12 @@ class StreetHdModel(Vid2Vid):
         if clean is not None:
             picture, extras = Picture(*(part.clone() for part in picture)), {"clean": clean.clone()}
 
-        assert scene.cast is not None
-        blending = self.network.blending(picture, inputs.previous, self.fixed_mask)
         foreground = (picture.image - (1 - picture.opacity) * picture.background) / picture.opacity.clamp(min=1e-4)
         extras |= {"background": picture.background, "foreground": foreground, "opacity": picture.opacity}
-        extras |= {"surfaces": picture.surfaces, "disparity": picture.disparity, "mask_logits": blending.mask_logits}
+        extras |= {"surfaces": picture.surfaces, "disparity": picture.disparity}
         extras |= {"image": picture.image, "gains": picture.gains, "chances": scene.chances[None]}
-        both = torch.cat([scene.estimate.tracks.table, scene.cast.confirmed.table], dim=2)
-        fits = F.pad(scene.cast.fits, (0, 0, 0, tracks.NUM_TRACKS - scene.cast.fits.shape[1]))
-        memory = {**scene.estimate.memory, "tracks": both, "fits": fits, "town": town, **scene.report}
         extras |= {_MEMORY + name: value for name, value in inputs.memory.items() if name != "is_hit"}
-        mask = grids.resized(blending.mask, picture.image.shape[2:])
-        past = decoder.past_of(picture.image, inputs.previous, picture.flow)
-        return Drawing(picture.image, picture.flow, mask, past, memory=memory, extras=extras)
+        return scene, picture, town, extras
 
     def _scene(self, inputs: FrameInputs, chances: Tensor) -> Scene:
         """Read a frame, and confirm its tracks without any later frames."""
@@ -147,12 +170,10 @@ class StreetHdModel(Vid2Vid):
 
     def explain(self, condition: Condition, output: Output) -> dict[str, Tensor]:
         """Draw the last frame again, from the memory that it began with."""
-        assert output.mask is not None
         memory = {name.removeprefix(_MEMORY): value[:, -1] for name, value in output.extras.items() if name.startswith(_MEMORY)}
         now = {name: value[:, -1] for name, value in condition.tensors.items() if name not in condition.whole_video}
         scene = self._scene(FrameInputs(now, memory=memory), output.extras["chances"][0, -1])
-        picture = steps.picture_of(self.network, scene)
-        return steps.explanation_of(self.network, scene, picture, output.mask[:, -1], output.frames[:, -1])
+        return steps.explanation_of(self.network, scene, output)
 
     # -- training -----------------------------------------------------------------------------------------------------
 

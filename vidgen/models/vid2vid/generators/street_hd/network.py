@@ -3,9 +3,9 @@
     label map ─► perceive ─► camera, walls, road ─► texture coordinates ─► textures ─► shading ─► background ─┐
        memory ────►│                                                                                          ├─► picture, flow
                    └─► tracks ─► track management ─► object coordinates ─► silhouettes ─► textures ───────────┘      │
-        later tracks, if any ───────┘                                                           previous frame ─► blend ─► frame
+        later tracks, if any ───────┘                                                           previous frame ─► occlusion mask
 
-`forward` takes these steps for one frame. From a file, `vidgen.inference.pipeline` runs them at once for different frames. The
+`forward` takes these steps for one frame. From a file, `steps` takes them at once for different frames. The
 networks work at a fixed low resolution, and only the lookups at the size of the frame.
 """
 

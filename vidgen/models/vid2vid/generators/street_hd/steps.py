@@ -1,4 +1,7 @@
-"""Takes `street-hd` through a video in steps, so that the choice of its objects can read ahead."""
+"""The work of `street-hd` that needs no earlier frame, in steps that can read ahead, and draw several frames at once.
+
+The recurrence then finishes each frame, as it does for any generator.
+"""
 
 import itertools
 from collections.abc import Mapping, Sequence
@@ -9,13 +12,13 @@ from torch import Tensor
 
 from vidgen.models.networks import noise
 from vidgen.models.vid2vid.explanation import flow_colors
-from vidgen.models.vid2vid.generators.street_hd import fast, grids, paints, perception, track_management
+from vidgen.models.vid2vid.generators.street_hd import grids, paints, perception, track_management
 from vidgen.models.vid2vid.generators.street_hd.foreground import Cast
 from vidgen.models.vid2vid.generators.street_hd.layers import Sheet
 from vidgen.models.vid2vid.generators.street_hd.network import NUM_CHANCES, Picture, StreetNetwork
 from vidgen.models.vid2vid.generators.street_hd.perception import Memory, SceneEstimate
-from vidgen.models.vid2vid.recurrence import frame_of
-from vidgen.types import Condition
+from vidgen.models.vid2vid.recurrence import Carry, Recurrence, frame_of
+from vidgen.types import Condition, Output
 
 _NEAR_DISPARITY = 0.15
 """An explanation shows this disparity as white."""
@@ -44,7 +47,7 @@ class Scene(NamedTuple):
 
 
 class Shown(NamedTuple):
-    """All that is known of a finished frame, for its light and its ground truth. The mask is that of `network.Blending`."""
+    """All that is known of a finished frame, for its light and its ground truth. The mask is the occlusion mask."""
 
     scene: Scene
     picture: Picture
@@ -80,9 +83,11 @@ def picture_of(network: StreetNetwork, scene: Scene, surfaces: Tensor | None = N
     return picture
 
 
-def explanation_of(network: StreetNetwork, scene: Scene, picture: Picture, mask: Tensor, frame: Tensor) -> dict[str, Tensor]:
-    """Return the parts of a frame as pictures in -1..1, given its occlusion mask."""
+def explanation_of(network: StreetNetwork, scene: Scene, output: Output) -> dict[str, Tensor]:
+    """Return the parts of the last frame of an output as pictures in -1..1."""
     assert scene.sheet is not None
+    assert output.mask is not None
+    picture, mask, frame = picture_of(network, scene), output.mask[:, -1], output.frames[:, -1]
     nearness = grids.resized((picture.disparity / _NEAR_DISPARITY).clamp(0, 1).sqrt(), frame.shape[2:])
     return {
         "depth": (2 * nearness - 1).expand_as(frame),
@@ -96,19 +101,15 @@ def explanation_of(network: StreetNetwork, scene: Scene, picture: Picture, mask:
 
 
 class StreetSteps:
-    """One video; see `vidgen.models.translators.base.Steps`.
+    """One video; see `vidgen.models.translators.base.Steps`."""
 
-    Args:
-        fixed_mask: a constant in place of the predicted occlusion mask, or None.
-    """
-
-    def __init__(self, network: StreetNetwork, look_ahead: int, interval_s: float, fixed_mask: float | None = None) -> None:
+    def __init__(self, model: Recurrence, network: StreetNetwork, look_ahead: int, interval_s: float) -> None:
         self.look_ahead, self.interval_s = look_ahead, interval_s
-        self._network, self._fixed_mask = network, fixed_mask
+        self._model, self._network = model, network
         self._memory: Memory | None = None
         self._cast = Cast.empty(network.classes.device)
-        self._before: Tensor | None = None
-        self._frame: Tensor | None = None
+        self._carry: Carry | None = None
+        self._output: Output | None = None
 
     def read(self, condition: Condition) -> Scene:
         now = frame_of(condition, 0)
@@ -133,15 +134,10 @@ class StreetSteps:
 
     def finish(self, drawn: tuple[Scene, Picture]) -> tuple[Tensor, Mapping[str, Any]]:
         scene, picture = drawn
-        self._before = picture.image if self._frame is None else self._frame
-        blending = self._network.blending(picture, self._before, self._fixed_mask)
-        self._frame = fast.blended(picture.image, self._before, picture.flow, blending.mask)
-        return self._frame, {**scene.report, "shown": Shown(scene, picture, blending.mask)}
+        self._output, self._carry = self._model.finish(Condition(labels=scene.labels[:, None]), self._carry, drawn)
+        assert self._output.mask is not None
+        return self._output.frames[:, 0], {**scene.report, "shown": Shown(scene, picture, self._output.mask[:, 0])}
 
     def explain(self, drawn: tuple[Scene, Picture]) -> dict[str, Tensor]:
-        scene, _ = drawn
-        picture = picture_of(self._network, scene)
-        assert self._before is not None
-        assert self._frame is not None
-        mask = self._network.blending(picture, self._before, self._fixed_mask).mask
-        return explanation_of(self._network, scene, picture, grids.resized(mask, self._frame.shape[2:]), self._frame)
+        assert self._output is not None
+        return explanation_of(self._network, drawn[0], self._output)

@@ -1,13 +1,13 @@
-"""The blend with the previous frame, as two kernels: one packs that frame into words, and one warps, clamps and blends it."""
+"""The warped previous frame, from two kernels: one packs that frame into words, and one warps and clamps it."""
 
 import numpy as np
 import torch
 from torch import Tensor
 
 from vidgen.models.kernels import choice
-from vidgen.models.kernels.formulas import Values, clamp, floor, jitable, lerp, maximum, minimum
+from vidgen.models.kernels.formulas import Values, clamp, floor, jitable, maximum, minimum
 from vidgen.models.kernels.loops import Kernel, require_shape
-from vidgen.models.vid2vid.generators.street_hd import decoder, grids
+from vidgen.models.vid2vid.generators.street_hd import decoder
 
 _BITS, _MAX_CHANNELS = 10, 3
 _TOP = 2**_BITS - 1
@@ -19,18 +19,18 @@ _SHARPNESS = -0.75
 """That of `warps.warp_bicubic`."""
 
 
-def blended(image: Tensor, previous: Tensor, flow: Tensor, mask: Tensor) -> Tensor:
-    """See `decoder.blended`. The kernel reads the previous frame in 10 bits."""
+def past_of(image: Tensor, previous: Tensor, flow: Tensor) -> Tensor:
+    """See `decoder.past_of`. The kernel reads the previous frame in 10 bits."""
     count, num_channels, height, width = image.shape
-    if not choice.suit(image, previous, flow, mask) or num_channels > _MAX_CHANNELS:
-        return decoder.blended(image, previous, flow, mask)
+    if not choice.suit(image, previous, flow) or num_channels > _MAX_CHANNELS:
+        return decoder.past_of(image, previous, flow)
     require_shape(previous, *image.shape)
     require_shape(flow, count, 2, height, width)
-    result, masks = torch.empty_like(image, memory_format=torch.contiguous_format), grids.resized(mask, (height, width))
+    result = torch.empty_like(image, memory_format=torch.contiguous_format)
     words = np.empty((height + 2 * _MARGIN, width + 2 * _MARGIN), np.int32)
     for n in range(count):
         _pack(previous[n], words)
-        _blend(image[n], words, flow[n], masks[n, 0], result[n])
+        _warp(image[n], words, flow[n], result[n])
     return result
 
 
@@ -48,9 +48,7 @@ def _pack(rows: tuple[int, int], planes: np.ndarray, words: np.ndarray) -> None:
 
 
 @Kernel
-def _blend(
-    rows: tuple[int, int], image: np.ndarray, words: np.ndarray, flow: np.ndarray, mask: np.ndarray, result: np.ndarray
-) -> None:
+def _warp(rows: tuple[int, int], image: np.ndarray, words: np.ndarray, flow: np.ndarray, result: np.ndarray) -> None:
     (num_channels, height, width), flat, stride = image.shape, words.reshape(-1), np.uint32(words.shape[1])
     firsts, taps = np.empty(width, np.uint32), np.empty((_TAPS, width), np.int32)
     across, down = np.empty(width, np.float32), np.empty(width, np.float32)
@@ -83,7 +81,7 @@ def _blend(
             for column in range(width):
                 low = minimum(minimum(lowest[column], lowest[column + 1]), lowest[column + 2])
                 high = maximum(maximum(highest[column], highest[column + 1]), highest[column + 2])
-                result[channel, row, column] = lerp(clamp(past[channel, column], low, high), own[column], mask[row, column])
+                result[channel, row, column] = clamp(past[channel, column], low, high)
 
 
 @jitable

@@ -2,7 +2,7 @@
 
 1. A folder of images is one clip, whose frames they are.
 2. Otherwise its clips are its videos, its animated images, and its subfolders of frames.
-3. A folder without any of these has the clips of its subfolders.
+3. A folder without any of these has the clips of its subfolders. For a quality gate, every folder has.
 
 Side files are left out: thumbnails, covers, a camera's proxies, and what vidgen keeps beside a clip.
 """
@@ -10,7 +10,9 @@ Side files are left out: thumbnails, covers, a camera's proxies, and what vidgen
 import glob
 import logging
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
 from itertools import pairwise
 from pathlib import Path
 from typing import NamedTuple
@@ -27,6 +29,14 @@ _UP_TO_LAST_DIGIT = re.compile(r".*\d")
 _PROXY_SUFFIX = ".lrv"
 _WORDS_AT_END = re.compile(r"([ ._-]([^\W\d_]+|mp4))+$")
 """What the name of a thumbnail adds to that of its video, as in `take1-poster.jpg` and `take1.mp4.jpg`."""
+_includes_subfolders = ContextVar("includes_subfolders", default=False)
+
+
+@contextmanager
+def with_subfolders(are_included: bool) -> Iterator[None]:
+    """Within the context, a folder may have the clips of its subfolders besides its own."""
+    with _includes_subfolders.set(are_included):
+        yield
 
 
 class Media(NamedTuple):
@@ -163,9 +173,9 @@ def _find_clips(folder: Path, nested: bool, visited: set[Path]) -> list[Path]:
     candidates = without_side_files(sorted([*videos, *filter(Path.is_dir, entries)], key=paths.natural_key))
     subfolders = {entry: None for entry in candidates if entry.is_dir() and not frames_in(entry)}
     clips = [entry for entry in candidates if entry not in subfolders]
-    if nested and clips:
+    if nested and clips and not _includes_subfolders.get():
         _warn_of_deeper_videos(subfolders)
-    elif nested and not file_types.is_model(folder):
+    elif nested and (clips or not file_types.is_model(folder)):
         for subfolder in subfolders:
             if subfolder.resolve() not in visited and not file_types.is_model(subfolder):
                 clips += _find_clips(subfolder, nested, visited)

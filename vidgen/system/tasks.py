@@ -139,6 +139,11 @@ class Task(Settings):
     def _default(cls, name: str) -> Any:
         return cls.model_fields[name].get_default(call_default_factory=True)
 
+    @property
+    def is_gate(self) -> bool:
+        """Whether its exit code vouches for its inputs, as with `fail_if`. It must then leave none of them out."""
+        return any(value for name, value in self if name.startswith("fail_"))
+
     def warn_of_unused(self) -> None:
         """Name each option that was set, but is `unused`."""
         for name, condition in {name: condition for condition, names in self.unused() for name in names}.items():
@@ -410,6 +415,10 @@ class ClipTask(Batch):
 
     def check_skipped(self, tasks: Iterable[Any]) -> None:
         """Refuse to keep the existing outputs of some tasks, which `skip_existing` passes over, if they would spoil the whole."""
+        if self.is_gate and (first := next(iter(tasks), None)) is not None:
+            raise ConfigError(
+                f"`skip_existing`: {first.out} exists, so its clip would pass unchecked", hint="use `overwrite` instead"
+            )
 
     def clips_at(self, where: str) -> list[Path] | None:
         """List the clips that an input names, if the task reads other files than footage."""

@@ -7,7 +7,7 @@ from pathlib import Path
 from vidgen.app.jobs.clips import mark_further_output, marked, names_file, parse_shard
 from vidgen.app.jobs.inputs import declared_inputs, files_of, list_clips
 from vidgen.errors import ConfigError
-from vidgen.media import paths
+from vidgen.media import folders, paths
 from vidgen.system import durable
 from vidgen.system.tasks import ClipTask, Result, Task, Workers
 
@@ -23,7 +23,7 @@ def run(task: Task) -> Result:
         PartialFailure: some of several clips failed; the others are done.
         VidgenError: it cannot be done.
     """
-    with durable.protecting(lambda: declared_inputs(task)):
+    with durable.protecting(lambda: declared_inputs(task)), folders.with_subfolders(task.is_gate):
         task.check()
         return _run(task)
 
@@ -75,6 +75,8 @@ def _clips_in_folder(task: ClipTask) -> list[Path]:
 def _do(task: ClipTask, variants: Sequence[ClipTask]) -> Result:
     """The results of one clip, whose places are reserved from the start."""
     left = [variant for variant in variants if not (task.skip_existing and variant.places()[0].exists())]
+    if task.is_gate:
+        task.check_skipped(variant for variant in variants if variant not in left)
     results: list[Result] = [{"output": variant.out, "skipped": True} for variant in variants if variant not in left]
     places = [place for variant in left for place in variant.places()]
     if left:

@@ -52,7 +52,6 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-_IMAGE_SUFFIXES = (".png", ".jpg", ".jpeg", ".jfif", ".jpe", ".webp", ".bmp", ".tif", ".tiff")
 _LAYERS = ("matte", "cutout", "plate")
 _FOR_OBJECTS = (*EditOptions.model_fields, *EffectOptions.model_fields, *_LAYERS, "select", "preview")
 _DEFAULT_SUBJECTS = "people"
@@ -405,7 +404,7 @@ class Edit(EditOptions, EffectOptions, Consent, Compute, _Former):
 
 def _is_image(source: str) -> bool:
     """Whether a source is named like one image, and not like a pattern of frames."""
-    return Path(source).suffix.lower() in _IMAGE_SUFFIXES and (Path(source).is_file() or not set("%*") & set(source))
+    return Path(source).suffix.lower() in file_types.IMAGES and (Path(source).is_file() or not set("%*") & set(source))
 
 
 def edit(clip: str | os.PathLike[str], out: str | os.PathLike[str] | None = None, **options: Any) -> dict[str, Any]:

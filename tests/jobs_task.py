@@ -10,6 +10,7 @@ from typing import Any
 from vidgen.app.jobs import batch
 from vidgen.app.jobs.clips import Clip
 from vidgen.app.jobs.engines import Work
+from vidgen.app.jobs.inputs import Inputs
 from vidgen.errors import InputError
 from vidgen.system import durable
 
@@ -36,7 +37,7 @@ def job_of(folder: Path, **options: Any) -> batch.Job:
         options,
         {},
         lambda clip: [durable.Output(Path(clip.output))],
-        lambda clip: [Path(clip.values["input"])],
+        lambda clip: Inputs([Path(clip.values["input"])]),
     )
 
 
@@ -49,8 +50,11 @@ class Reverse:
         self.num_done = 0
         self.seconds = options.get("seconds", 0.0)
 
-    def reads(self, clip: Clip) -> list[Path]:
-        return [Path(clip.values["input"])]
+    def reads(self, clip: Clip) -> Inputs:
+        return Inputs([Path(clip.values["input"])])
+
+    def places(self, clip: Clip) -> list[durable.Output]:
+        return [durable.Output(Path(clip.output))]
 
     def __call__(self, clip: Clip) -> dict[str, Any]:
         self.num_done += 1

@@ -40,6 +40,7 @@ from vidgen.app.commands.condition import Condition
 from vidgen.app.jobs import batch, ledger
 from vidgen.app.jobs.clips import Clip
 from vidgen.app.jobs.engines import Engine, Work, in_processes, in_this_process
+from vidgen.app.jobs.inputs import Inputs
 from vidgen.app.jobs.several import find_sources, lay_out
 from vidgen.media.frames import open_sink
 
@@ -316,15 +317,19 @@ def _faults(root: Path, count: int, out: Path) -> list[str]:
 # -- measured ----------------------------------------------------------------------------------------------------------------
 
 
-class Nothing:
+class _WithoutFiles:
+    def reads(self, clip: Clip) -> Inputs:
+        return Inputs([])
+
+    def places(self, clip: Clip) -> list[Any]:
+        return []
+
+
+class Nothing(_WithoutFiles):
     """A task that takes as long as it is told to."""
 
     def __init__(self, options: Mapping[str, Any]) -> None:
         self._seconds = options["seconds"]
-
-    def reads(self, clip: Clip) -> list[Path]:
-        """No files."""
-        return []
 
     def __call__(self, clip: Clip) -> dict[str, Any]:
         """Wait."""
@@ -333,15 +338,11 @@ class Nothing:
         return {"memory_mb": resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024}
 
 
-class Touch:
+class Touch(_WithoutFiles):
     """A task that creates an empty file."""
 
     def __init__(self, options: Mapping[str, Any]) -> None:
         """Nothing to get ready."""
-
-    def reads(self, clip: Clip) -> list[Path]:
-        """No files."""
-        return []
 
     def __call__(self, clip: Clip) -> dict[str, Any]:
         """Touch the output."""
@@ -353,7 +354,13 @@ class Touch:
 def _batch(folder: Path, count: int, engine: Engine, seconds: float) -> tuple[batch.Report, float]:
     clips = [Clip(f"{index}", str(folder / f"{index}.none"), {}) for index in range(count)]
     job = batch.Job(
-        "nothing", Work("tools.stress.batches:Nothing", {"seconds": seconds}), folder, {}, {}, lambda clip: [], lambda clip: []
+        "nothing",
+        Work("tools.stress.batches:Nothing", {"seconds": seconds}),
+        folder,
+        {},
+        {},
+        lambda clip: [],
+        lambda clip: Inputs([]),
     )
     began = time.monotonic()
     return batch.run(job, clips, engine=engine), time.monotonic() - began
@@ -381,7 +388,7 @@ def _seconds_to_find_the_place(root: Path, count: int) -> float:
         named = lay_out(told, sources)
         clips = [Clip(name, output, {"input": source.where}) for source, (name, output) in zip(sources, named, strict=True)]
         work = Work(f"tools.stress.batches:{task}", {})
-        job = batch.Job("nothing", work, root / "out", {}, {}, lambda clip: [], lambda clip: [])
+        job = batch.Job("nothing", work, root / "out", {}, {}, lambda clip: [], lambda clip: Inputs([]))
         batch.run(job, clips)
         seconds.append(_cpu_seconds() - before)
     return seconds[-1]

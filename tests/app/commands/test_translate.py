@@ -406,16 +406,14 @@ def test_inputs_of_one_name_mirror_their_folders(run_folder: Path, tmp_path: Pat
     assert sorted(str(file.relative_to(tmp_path / "both")) for file in (tmp_path / "both").rglob("*.mp4")) == ["a/x.mp4", "b/x.mp4"]
 
 
-def test_two_inputs_of_one_output_are_refused_before_any_work(run_folder: Path, tmp_path: Path) -> None:
+def test_inputs_of_one_name_get_outputs_of_their_own(run_folder: Path, tmp_path: Path) -> None:
     _label_folder(tmp_path / "in/x", 1)
     _label_video(tmp_path / "in/x.mkv", [0])
-    for inputs, words in (
-        (["in"], r"x\.mp4: two results would be written to this path, from x and from x\.mkv"),
-        (["in/x", "in/x"], r"x\.mp4: x is given twice"),
-    ):
-        with pytest.raises(OutputError, match=words):
-            translate(run_folder, [str(tmp_path / name) for name in inputs], str(tmp_path / "out"), skip_existing=True)
+    with pytest.raises(OutputError, match=r"x\.mp4: x is given twice"):
+        translate(run_folder, [str(tmp_path / "in/x")] * 2, str(tmp_path / "out"), skip_existing=True)
     assert not (tmp_path / "out").exists()
+    translate(run_folder, [str(tmp_path / "in")], str(tmp_path / "out"))
+    assert sorted(file.name for file in (tmp_path / "out").glob("*.mp4")) == ["x-mkv.mp4", "x.mp4"]
 
 
 def test_dots_in_folders_stay_apart(run_folder: Path, tmp_path: Path) -> None:

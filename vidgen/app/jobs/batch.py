@@ -7,7 +7,8 @@ import time
 from collections import Counter, deque
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import closing
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from itertools import zip_longest
 from pathlib import Path
 from typing import Any
 
@@ -15,7 +16,8 @@ import vidgen
 from vidgen.app.jobs import ledger
 from vidgen.app.jobs.clips import Clip, check_distinct, in_shard, without_gc
 from vidgen.app.jobs.engines import Engine, Outcome, Work, in_this_process
-from vidgen.app.jobs.inputs import is_changed
+from vidgen.app.jobs.inputs import Inputs
+from vidgen.app.jobs.outputs import first_modified
 from vidgen.media import paths
 from vidgen.system import durable, progress
 
@@ -41,7 +43,7 @@ class Job:
         decides: everything besides the clip that determines its result; results with other values belong to another job.
         task: the complete task as JSON values, for running it again.
         places: what a clip writes; its output comes first.
-        reads: the files that a clip is made from, which no output may replace.
+        reads: what a clip is made from, which no output may replace.
         former: takes the starts in a ledger, and returns this job's earlier name for a clip there, if it has one.
         for_videos: options that its videos get because an earlier release began it; the ledger remembers them.
         is_unworked: whether a clip's existing output is only a copy of its input, which is replaced.
@@ -54,7 +56,7 @@ class Job:
     decides: Mapping[str, Any]
     task: Mapping[str, Any]
     places: Callable[[Clip], Sequence[durable.Output]]
-    reads: Callable[[Clip], Sequence[Path]]
+    reads: Callable[[Clip], Inputs]
     former: Callable[[Sequence[Mapping[str, Any]]], Callable[[Clip], str] | None] = lambda starts: None
     for_videos: Mapping[str, Any] = field(default_factory=dict)
     is_unworked: Callable[[Clip], bool] = lambda clip: False
@@ -143,12 +145,19 @@ def run(
         todo, fresh, skipped = [], [], []
         for clip in undone:
             key = job.key(clip)
-            is_ours = key in begun.deaths or record.is_ours(key, names(clip)) or job.is_unworked(clip)
-            if skip_existing and not is_ours and clip.fault is None and job.places(clip)[0].exists():
+            written = record.written(key, names(clip))
+            is_unrecorded = not written and (begun.deaths.get(key) or (key in begun.deaths and key not in record.entries))
+            is_free = bool(is_unrecorded or job.is_unworked(clip))
+            if skip_existing and not is_free and clip.fault is None and _has_other_result(job.places(clip), written):
                 skipped.append(clip)
                 continue
-            todo.append((clip, overwrite or is_ours))
-            fresh += [] if clip.fault is not None or is_ours else [clip]
+            consent = (
+                {"overwrite": True, "replaces": written}
+                if written and not (overwrite or is_free)
+                else {"overwrite": overwrite or is_free}
+            )
+            todo.append((clip, consent, written))
+            fresh += [] if clip.fault is not None or written or is_free else [clip]
         job.check_skipped(skipped)
         report.skipped = [clip.output for clip in skipped]
         _check(job, fresh, overwrite=overwrite)
@@ -179,14 +188,27 @@ def _undone(job: Job, clips: Sequence[Clip], record: ledger.Record, names: Calla
     undone, num_changed = [], 0
     for clip in clips:
         entry = record.done(job.key(clip), names(clip))
-        if entry is None or not os.path.lexists(clip.output) or job.is_unworked(clip):
+        if entry is None or job.is_unworked(clip) or _lacks_output(job, clip, entry):
             undone.append(clip)
-        elif clip.fault is None and "inputs" in entry and is_changed(job.reads(clip), entry["inputs"]):
+        elif clip.fault is None and "inputs" in entry and job.reads(clip).differ_from(entry["inputs"]):
             undone.append(clip)
             num_changed += 1
     if num_changed:
         log.info("%d of %d inputs have changed since their results were written; doing them again", num_changed, len(clips))
     return undone
+
+
+def _lacks_output(job: Job, clip: Clip, entry: Mapping[str, Any]) -> bool:
+    further = (
+        zip(job.places(clip)[1:], entry["further_sha256"], strict=False) if "further_sha256" in entry and clip.fault is None else ()
+    )
+    return not os.path.lexists(clip.output) or any(
+        sha256 and place.kind != "sidecar" and not place.exists() for place, sha256 in further
+    )
+
+
+def _has_other_result(places: Sequence[durable.Output], written: Sequence[str | None]) -> bool:
+    return places[0].exists() and (not written or first_modified(places, written) is not None)
 
 
 def _rename(job: Job, clips: Sequence[Clip], record: ledger.Record, lines: ledger.Ledger) -> None:
@@ -199,7 +221,7 @@ def _rename(job: Job, clips: Sequence[Clip], record: ledger.Record, lines: ledge
 
 def _check(job: Job, clips: Sequence[Clip], *, overwrite: bool) -> None:
     places = [place for clip in clips for place in job.places(clip)]
-    durable.check_places(places, inputs=[file for clip in clips for file in job.reads(clip)], overwrite=overwrite)
+    durable.check_places(places, inputs=[file for clip in clips for file in job.reads(clip).files], overwrite=overwrite)
 
 
 class _Driver:
@@ -208,14 +230,17 @@ class _Driver:
     def __init__(self, job: Job, report: Report, lines: ledger.Ledger, begun: ledger.Begun) -> None:
         self._job, self._report, self._lines = job, report, lines
         self._names: dict[str, str] = {}
+        self._written: dict[str, Sequence[str | None]] = {}
         self._tries: Counter[str] = Counter(begun.deaths)
         self._busy_since: dict[str, float] = {}
 
-    def run(self, todo: Sequence[tuple[Clip, bool]], engine: Engine) -> None:
+    def run(self, todo: Sequence[tuple[Clip, Mapping[str, Any], Sequence[str | None]]], engine: Engine) -> None:
+        """Do clips, each with the values that say what it may replace, and the hashes of what it has written before."""
         queue: deque[Clip] = deque()
-        for clip, may_replace in todo:
+        for clip, consent, written in todo:
+            self._written[self._job.key(clip)] = written
             self._names[self._job.key(clip)] = self._job.name_for(clip)
-            clip = Clip(clip.identity, clip.output, {**clip.values, "overwrite": may_replace}, clip.fault)
+            clip = replace(clip, values={**clip.values, **consent})
             tries = self._tries[self._job.key(clip)]
             if clip.fault is not None:
                 self._end(Outcome(clip, "failed", reason=clip.fault))
@@ -255,7 +280,8 @@ class _Driver:
         if outcome.status == "died":
             self._tries[key] += 1
             if self._tries[key] < MAX_TRIES:
-                return Clip(outcome.clip.identity, outcome.clip.output, {**outcome.clip.values, "overwrite": True})
+                values = {name: value for name, value in outcome.clip.values.items() if name != "replaces"}
+                return replace(outcome.clip, values={**values, "overwrite": True})  # it may have died after writing
             reason = f"{outcome.reason}, {self._tries[key]} times"
             outcome = Outcome(outcome.clip, "failed", reason=reason)
         elif outcome.status == "busy":
@@ -269,11 +295,13 @@ class _Driver:
     def _end(self, outcome: Outcome) -> None:
         report, key = self._report, self._job.key(outcome.clip)
         entry: dict[str, Any] = {"clip": outcome.clip.identity, "output": key, "job": self._names[key]}
+        first, *further = [new or old for new, old in zip_longest(outcome.written, self._written[key])] or [None]
+        entry |= {"sha256": first, **({"further_sha256": further} if further else {})}
         if outcome.status == "done":
             report.num_done += 1
             if len(report.results) < MAX_RESULTS:
                 report.results.append(dict(outcome.details))
-            entry |= {"status": "done", "seconds": outcome.seconds, "sha256": outcome.sha256, "inputs": outcome.inputs}
+            entry |= {"status": "done", "seconds": outcome.seconds, "inputs": outcome.inputs}
             self._lines.write(entry)
         else:
             report.num_failed += 1

@@ -23,7 +23,8 @@ from typing import IO, Any, Literal, Protocol
 
 from vidgen import errors
 from vidgen.app.jobs.clips import Clip
-from vidgen.app.jobs.inputs import state_of
+from vidgen.app.jobs.inputs import Inputs
+from vidgen.app.jobs.outputs import first_modified, sha256_of, version_of
 from vidgen.errors import BusyError, OutputExistsError, VidgenError, printable
 from vidgen.system import cpus, durable, platforms
 from vidgen.system.answers import skip_to_answers
@@ -42,8 +43,12 @@ class Worker(Protocol):
         """Do a clip, and return JSON values."""
         ...
 
-    def reads(self, clip: Clip) -> Sequence[Path]:
-        """The files that its result is made from."""
+    def reads(self, clip: Clip) -> Inputs:
+        """What its result is made from."""
+        ...
+
+    def places(self, clip: Clip) -> Sequence[durable.Output]:
+        """What it writes."""
         ...
 
 
@@ -77,10 +82,10 @@ class Outcome:
     Attributes:
         status: `died` if the worker did, `busy` if another process was writing the output; both can be tried again.
         details: the result of the task.
-        sha256: of the output file, or of the manifest of an output folder.
+        written: the hash of each output that it has written, and None for the others. A clip that fails a gate has written too.
         inputs: the state of the files that it was made from; see `vidgen.app.jobs.inputs`.
         reason: one line, for failures.
-        is_foreign: whether it failed because something that vidgen did not write is in the output's place.
+        is_foreign: whether it failed because something that the batch did not write is in the output's place.
     """
 
     clip: Clip
@@ -88,8 +93,8 @@ class Outcome:
     details: Mapping[str, Any] = field(default_factory=dict)
     reason: str | None = None
     seconds: float = 0.0
-    sha256: str | None = None
-    inputs: Mapping[str, str] | None = None
+    written: Sequence[str | None] = ()
+    inputs: Mapping[str, Any] | None = None
     worker: str = ""
     is_foreign: bool = False
 
@@ -100,25 +105,29 @@ Engine = Callable[[Work, "deque[Clip]", Begin], Iterator[Outcome]]
 
 
 def attempt(worker: Worker, clip: Clip) -> dict[str, Any]:
-    """Do a clip; any error becomes the failure of this clip. Returns JSON values for `outcome_of`."""
+    """Do a clip; any error becomes the failure of this clip. Returns JSON values for `outcome_of`.
+
+    If the clip has the value `replaces`, only outputs with these hashes are replaced.
+    """
     started = time.monotonic()
+    before: list[tuple[durable.Output, object]] = []
     try:
         if clip.fault is not None:
             raise VidgenError(clip.fault)
-        inputs = state_of(worker.reads(clip))
-        details = dict(worker(clip))
-        reply: dict[str, Any] = {"status": "done", "details": details, "sha256": sha256_of(clip.output), "inputs": inputs}
+        places = worker.places(clip)
+        if "replaces" in clip.values and (modified := first_modified(places, clip.values["replaces"])):
+            raise OutputExistsError(
+                f"{modified.label}: is not what this batch wrote, and is kept; move it away, or allow overwriting"
+            )
+        before = [(place, version_of(place)) for place in places]
+        inputs = worker.reads(clip).state()
+        reply: dict[str, Any] = {"status": "done", "details": dict(worker(clip)), "inputs": inputs}
     except Exception as error:
         status = "busy" if isinstance(error, BusyError) else "failed"
         reply = {"status": status, "reason": reason_of(error), "is_foreign": isinstance(error, OutputExistsError)}
+    if not reply.get("is_foreign"):
+        reply["written"] = [sha256_of(place) if version_of(place) != version else None for place, version in before]
     return {**reply, "seconds": round(time.monotonic() - started, 4), "worker": f"{socket.gethostname()}-{os.getpid()}"}
-
-
-def sha256_of(output: str) -> str | None:
-    """SHA-256 of a file, or of a folder's manifest, which has a hash of each file in it; None for other outputs."""
-    path = Path(output)
-    file = durable.Output(path, "folder").manifest if path.is_dir() else path
-    return durable.fingerprint(file).sha256 if file.is_file() else None
 
 
 def outcome_of(clip: Clip, reply: Mapping[str, Any]) -> Outcome:

@@ -1,5 +1,6 @@
 """The files that a result is made from, and whether they are still the same."""
 
+import functools
 import hashlib
 import json
 import os
@@ -7,6 +8,7 @@ import stat
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
+from typing import Any, NamedTuple
 
 from vidgen.errors import InputError
 from vidgen.media import images, paths
@@ -16,18 +18,24 @@ from vidgen.system import durable, file_types
 from vidgen.system.tasks import ClipTask, Task
 
 _FILES_OF_RUN = ("*.safetensors", "config.yaml", "metrics.jsonl", "checkpoints/*/*")
+_MAX_REMEMBERED_FILES = 1 << 16
 
 
 def declared_inputs(task: Task) -> Iterator[Path]:
     """Yield every file that the options of a task name as an input: directly, or by a folder, glob, list or `NAME=PATH`."""
     yield from task.reads()
     for name in task.input_options():
-        value = getattr(task, name)
-        for entry in filter(None, value if isinstance(value, tuple) else (value,)):
-            text, contents = os.fspath(entry), task.option(name).contents
-            yield from _files_at(text, contents)
-            if not os.path.lexists(text) and (path := text.partition("=")[2]):
-                yield from _files_at(path, contents)
+        yield from files_named(getattr(task, name), task.option(name).contents)
+
+
+def files_named(value: Any, contents: tuple[str, ...]) -> list[Path]:
+    """List the files that the value of an option names; see `Option.contents`."""
+    files: list[Path] = []
+    for text in map(os.fspath, filter(None, value if isinstance(value, tuple) else (value,))):
+        files += _files_at(text, contents)
+        if not os.path.lexists(text) and (path := text.partition("=")[2]):
+            files += _files_at(path, contents)
+    return files
 
 
 def _files_at(where: str, contents: Iterable[str]) -> Iterator[Path]:
@@ -76,14 +84,36 @@ def files_of(task: ClipTask) -> list[Path]:
     return found
 
 
-def state_of(files: Iterable[Path]) -> dict[str, str]:
-    """The state of these files for the ledger: sizes, times and content."""
+class Inputs(NamedTuple):
+    """What the result of a clip is made from.
+
+    Attributes:
+        files: of the clip and its companions.
+        further: all others that are read, such as label tables.
+        cut: the part of the clip, such as [10:90].
+    """
+
+    files: Sequence[Path]
+    further: Sequence[Path] = ()
+    cut: str = ""
+
+    def state(self) -> dict[str, Any]:
+        """Their sizes, times and content, for the ledger."""
+        return {**_state_of(self.files), "further": _state_of(self.further), "cut": self.cut}
+
+    def differ_from(self, state: Mapping[str, Any]) -> bool:
+        """Whether their content has changed, as far as a ledger has recorded it."""
+        has_other_further = "further" in state and _is_changed(self.further, state["further"])
+        return has_other_further or state.get("cut", self.cut) != self.cut or _is_changed(self.files, state)
+
+
+def _state_of(files: Iterable[Path]) -> dict[str, str]:
     present = _files(files)
     return {"seen": _seen(present), "sha256": _content(present)}
 
 
-def is_changed(files: Iterable[Path], state: Mapping[str, str]) -> bool:
-    """Whether their content has changed; it is only read if sizes or times differ, as for a copy."""
+def _is_changed(files: Iterable[Path], state: Mapping[str, str]) -> bool:
+    """The content is only read if sizes or times differ, as for a copy."""
     present = _files(files)
     return _seen(present) != state["seen"] and _content(present) != state["sha256"]
 
@@ -105,7 +135,18 @@ def _seen(files: Iterable[tuple[Path, os.stat_result]]) -> str:
 
 
 def _content(files: Iterable[tuple[Path, os.stat_result]]) -> str:
-    return _hash([(file.name, durable.fingerprint(file).sha256) for file, _ in files])
+    return _hash(
+        [
+            (file.name, _sha256(file, status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns))
+            for file, status in files
+        ]
+    )
+
+
+@functools.lru_cache(_MAX_REMEMBERED_FILES)
+def _sha256(file: Path, *_: int) -> str:
+    """The inputs that all clips share are read once."""
+    return durable.fingerprint(file).sha256
 
 
 def _hash(value: object) -> str:

@@ -4,8 +4,8 @@ Lines are only ever appended, so a crash costs at most the last one, and that cl
 counts. A line names the job that wrote it by a hash of everything that determines the result, so that outputs of other jobs are
 recognized. Shards, which may run on different hosts, have one ledger each, and readers read all of them.
 
-While a batch runs, a journal next to it lists the clips that were started: their outputs may be replaced, and a clip that
-repeatedly killed the driver itself is not tried forever.
+While a batch runs, a journal next to it lists the clips that were started: an output that has no line yet may be replaced, and a
+clip that repeatedly killed the driver itself is not tried forever.
 """
 
 import hashlib
@@ -72,10 +72,11 @@ class Record:
         entry = self.entries.get(key)
         return entry if entry is not None and entry["status"] == "done" and entry["job"] in names else None
 
-    def is_ours(self, key: str, names: Collection[str]) -> bool:
-        """Whether an existing output was written by an earlier start of this job."""
+    def written(self, key: str, names: Collection[str]) -> list[str | None]:
+        """The hashes of the outputs of a clip, as earlier starts of this job have written them; empty if they have written none."""
         entry = self.entries.get(key)
-        return entry is not None and entry["job"] in names and not entry.get("foreign")
+        hashes = [] if entry is None or entry["job"] not in names else [entry.get("sha256"), *entry.get("further_sha256", ())]
+        return hashes if any(hashes) else []
 
 
 @without_gc()

@@ -1,6 +1,7 @@
 """A task for several clips as a batch: one task for each, passed to workers as JSON values."""
 
 import functools
+import hashlib
 import importlib
 import itertools
 import json
@@ -32,7 +33,7 @@ from vidgen.app.jobs.clips import (
 )
 from vidgen.app.jobs.companions import Companion, OneSourceError
 from vidgen.app.jobs.engines import Engine, Work, in_processes, in_this_process
-from vidgen.app.jobs.inputs import declared_inputs, files_of, list_clips, with_descriptions
+from vidgen.app.jobs.inputs import Inputs, declared_inputs, files_named, files_of, list_clips, with_descriptions
 from vidgen.app.jobs.lists import Cell
 from vidgen.errors import ConfigError, InputError, OutputError, PartialFailure
 from vidgen.media import paths
@@ -69,7 +70,7 @@ def run_each(task: ClipTask) -> dict[str, Any]:
         folder,
         task.decisive(),
         task.changed(overwrite=False).stored(),
-        lambda clip: shared.task_for(clip).places(),
+        shared.places,
         shared.reads,
         functools.partial(earlier_ledgers.names_for, task),
         for_videos,
@@ -80,7 +81,7 @@ def run_each(task: ClipTask) -> dict[str, Any]:
     def all_inputs() -> Iterator[Path]:
         """Include the clips that are done, or that another shard does."""
         yield from declared_inputs(task.model_copy(update={"clips": ()}))
-        yield from (file for clip in clips if clip.fault is None for file in with_descriptions(shared.reads(clip)))
+        yield from (file for clip in clips if clip.fault is None for file in with_descriptions(files_of(shared.task_for(clip))))
 
     with durable.protecting(all_inputs):
         engine = engine_for(task)
@@ -117,6 +118,8 @@ class Each:
 
     def __init__(self, task: ClipTask, for_videos: Mapping[str, Any]) -> None:
         self._task, self._for_videos = task, for_videos
+        self._input_options = [name for name in task.input_options() if task.option(name).decides]
+        self._files_named = functools.lru_cache(files_named)
 
     def as_told(self) -> dict[str, Any]:
         """JSON values for `open_each`."""
@@ -135,9 +138,23 @@ class Each:
         """See `Job`."""
         return clip.fault is None and is_copy(clip.values["input"], clip.output) and self.task_for(clip).replaces_copies()
 
-    def reads(self, clip: Clip) -> list[Path]:
-        """The files of a clip, and of its further inputs."""
-        return files_of(self.task_for(clip))
+    def places(self, clip: Clip) -> Sequence[durable.Output]:
+        """See `Job`."""
+        return self.task_for(clip).places()
+
+    def reads(self, clip: Clip) -> Inputs:
+        """The clip, what lies beside it, and every input that its options name."""
+        task, where = self.task_for(clip), clip.values["input"]
+        files = files_of(task)
+        named = (
+            file for name in self._input_options for file in self._files_named(getattr(task, name), task.option(name).contents)
+        )
+        further = {*with_descriptions(files), *named}.difference(files)
+        return Inputs(files, sorted(further), _cut_of(where))
+
+
+def _cut_of(where: str) -> str:
+    return where.removeprefix(paths.split_cut(where)[0])
 
 
 class Worker(Each):
@@ -214,7 +231,8 @@ def _without_results(clips: list[Path], where: str, out: str | None) -> list[Pat
     folder = Path(os.path.abspath(paths.expanded(out)))
     if Path(outer) not in folder.parents:
         return clips
-    results = {str(folder / key) for key, entry in ledger.read(folder).entries.items() if not entry.get("foreign")}
+    entries = ledger.read(folder).entries
+    results = {str(folder / key) for key, entry in entries.items() if entry.get("sha256") or not entry.get("foreign")}
     return [clip for clip in clips if place_of(str(clip)) not in results] or clips
 
 
@@ -304,6 +322,23 @@ def lay_out(task: ClipTask, sources: Sequence[Source]) -> list[tuple[str, str]]:
         else:
             name = stem_of(place, identity.lstrip("/")) + (task.fitting_suffix(place) or task.suffix(picture=is_still_image(place)))
         result.append((identity, os.path.join(folder, name)))
+    return _told_apart(result, sources)
+
+
+def _told_apart(laid_out: Sequence[tuple[str, str]], sources: Sequence[Source]) -> list[tuple[str, str]]:
+    """Mark the outputs of inputs such as a.mov and a.mp4: by their suffixes, or else by a hash of their names and cuts."""
+    sharing: dict[str, list[int]] = {}
+    for index, (_, output) in enumerate(laid_out):
+        if sources[index].output is None:
+            sharing.setdefault(output.casefold(), []).append(index)
+    result = list(laid_out)
+    for indices in (indices for indices in sharing.values() if len(indices) > 1):
+        names = [laid_out[index][0] + _cut_of(sources[index].where) for index in indices]
+        marks = [os.path.splitext(laid_out[index][0])[1][1:].lower() for index in indices]
+        if len(set(marks)) < len(marks):
+            marks = [hashlib.sha256(os.fsencode(name)).hexdigest()[:6] for name in names]
+        for index, mark in zip(indices, marks, strict=True) if len(set(names)) == len(names) else ():
+            result[index] = laid_out[index][0], marked(laid_out[index][1], mark)
     return result
 
 

@@ -24,9 +24,9 @@ from torch import Tensor
 from torch.nn import functional as F
 from torch.utils.data import DataLoader, RandomSampler, Subset
 from torchvision.utils import save_image
+from toy_street import Street, write_clip
 
 from vidgen import nn
-from vidgen.data.street import Street, write_clip
 from vidgen.errors import InputError
 
 SIZE = (64, 128)

@@ -26,11 +26,11 @@ os.environ["VIDGEN_FEATURE_NETWORK"] = "efficientnet_lite0"  # which needs no do
 import cv2
 import pytest
 import torch
+from toy_street.world import World
 
 from tests.lite0 import LITE0_FILE
 from tests.real_data import data_root as data_root
 from vidgen.app import cli
-from vidgen.data.street.world import World
 from vidgen.models.weights import hub, lite0
 from vidgen.system import cpus
 from vidgen.training import deadline
@@ -121,14 +121,14 @@ def _no_machine_is_too_slow() -> None:
 def _streets_are_built_once() -> Iterator[None]:
     """Building a procedural street takes as long as drawing twenty small frames of it. See also `fresh_streets`."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("vidgen.data.street.World", functools.lru_cache(maxsize=32)(World))
+        patch.setattr("toy_street.World", functools.lru_cache(maxsize=32)(World))
         yield
 
 
 @pytest.fixture
 def fresh_streets(monkeypatch: pytest.MonkeyPatch) -> None:
     """Build each street anew, as outside the tests."""
-    monkeypatch.setattr("vidgen.data.street.World", World)
+    monkeypatch.setattr("toy_street.World", World)
 
 
 @pytest.fixture(autouse=True)

@@ -4,8 +4,8 @@ import functools
 
 import cv2
 import numpy as np
+from toy_street import Street
 
-from vidgen.data.street import Street
 from vidgen.media import labels
 from vidgen.media.geometry.egomotion import EgoMotion
 from vidgen.streets.canvas import Canvas

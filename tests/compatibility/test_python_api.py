@@ -33,7 +33,5 @@ def test_importing_the_package_loads_nothing_slow() -> None:
 
 def test_using_a_model_loads_no_training_no_street_and_no_terminal() -> None:
     modules = loaded_by("import vidgen.inference.model")
-    slow = {
-        name for name in modules if name.startswith(("vidgen.training", "vidgen.data.street", "vidgen.training.data.clips", "rich"))
-    }
+    slow = {name for name in modules if name.startswith(("vidgen.training", "vidgen.data", "vidgen.training.data.clips", "rich"))}
     assert slow == set()

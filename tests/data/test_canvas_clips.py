@@ -5,13 +5,13 @@ from types import SimpleNamespace
 import cv2
 import numpy as np
 import pytest
+from toy_street import Street, write_clip
 
 from flow.warp import warp
 from tests.street_scenes import SIZE
 from vidgen.data.canvases.clips import CanvasClips, add_weather
 from vidgen.data.canvases.patch_matching import nearest_patch
 from vidgen.data.canvases.shots import ShotPainter, choose_shots, softness_of
-from vidgen.data.street import Street, write_clip
 from vidgen.errors import ConfigError
 from vidgen.media.label_roles import Role
 from vidgen.system import config

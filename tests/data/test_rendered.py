@@ -6,6 +6,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from toy_street import Street
 
 import vidgen
 from flow.files import read_flow
@@ -13,10 +14,9 @@ from tests.app.functions import train_flow
 from vidgen.app import cli
 from vidgen.app.commands import data
 from vidgen.app.commands.drive import drive
+from vidgen.data.rendered.flow_pairs import rendered_pairs
 from vidgen.data.rendered.pairs import Hood, Pair
 from vidgen.data.rendered.shots import GeneratedShot
-from vidgen.data.street import Street
-from vidgen.data.street_pairs import rendered_pairs
 from vidgen.errors import InputError, OutputError
 from vidgen.media import images
 from vidgen.media.imaging.motion import warp

@@ -4,11 +4,11 @@ import logging
 
 import numpy as np
 import pytest
+from toy_street import Street
 
 from tests.exporting import NUM_LABELS, write_model
 from vidgen.app.commands.bench import bench
 from vidgen.app.commands.export import export
-from vidgen.data.street import Street
 from vidgen.errors import ConfigError
 from vidgen.inference.backends import choice
 from vidgen.inference.graph import read_card

@@ -10,10 +10,10 @@ import cv2
 import numpy as np
 import pytest
 from PIL import Image
+from toy_street import Street
 
 from tests.media.test_label_names import FINE
 from tests.media_clips import write_clip
-from vidgen.data.street import Street
 from vidgen.errors import InputError, LossyLabelsError
 from vidgen.media import images, labels
 from vidgen.media.frames import Frame, list_sources, open_source

@@ -7,10 +7,10 @@ from pathlib import Path
 import cv2
 import numpy as np
 import pytest
+from toy_street import Street
 
 import vidgen
 from tests.media_clips import write_clip
-from vidgen.data.street import Street
 from vidgen.errors import InputError, LossyLabelsError
 from vidgen.media import images, labels
 from vidgen.media.frames import Frame, open_source

@@ -21,6 +21,7 @@ import click
 import numpy as np
 import pytest
 import torch
+from toy_street import Street, write_clip
 
 from flow.files import write_flow
 from tests.conftest import REPOSITORY
@@ -34,7 +35,6 @@ from tests.training.test_preflight import write_nvidia_layout
 from vidgen.app import cli
 from vidgen.app.cli.options import Command
 from vidgen.app.commands import demo_street
-from vidgen.data.street import Street, write_clip
 from vidgen.media import images, labels
 from vidgen.media.frames import open_sink
 from vidgen.media.maps import open_maps
@@ -358,13 +358,7 @@ def test_an_example_of_a_help_text_runs(
 
 
 def _shrink_demo(monkeypatch: pytest.MonkeyPatch) -> None:
-    for name, value in {
-        "HEIGHT": HEIGHT,
-        "WIDTH": WIDTH,
-        "TRAINING_SEEDS": range(1, 3),
-        "TRAINING_FRAMES": 9,
-        "UNSEEN_FRAMES": 12,
-    }.items():
+    for name, value in {"HEIGHT": HEIGHT, "WIDTH": WIDTH, "NUM_DRIVES": 2, "NUM_FRAMES": 9}.items():
         monkeypatch.setattr(demo_street, name, value)
 
 
@@ -495,7 +489,7 @@ def test_the_notebook_runs_from_top_to_bottom(workshop: Path, monkeypatch: pytes
     notebook = json.loads((REPOSITORY / "examples" / "session.ipynb").read_text(encoding="utf-8"))
     assert all(cell.get("outputs", []) == [] for cell in notebook["cells"])
     names: dict[str, Any] = {}
-    places = {"demo/run": "runs/city", "demo/unseen/labels": "labels.mkv", "demo/unseen/instances": "instances.mkv"}
+    places = {"demo/run": "runs/city", "demo/unseen/labels": "labels.mkv"}
     for cell in notebook["cells"]:
         code = "".join(cell["source"])
         for place, tiny in places.items():

@@ -7,6 +7,7 @@ from typing import get_args
 import cv2
 import numpy as np
 import pytest
+from toy_street import Street
 
 from tests.street_scenes import (
     BUILDING,
@@ -26,7 +27,6 @@ from tests.street_scenes import (
     maps,
     plain_street,
 )
-from vidgen.data.street import Street
 from vidgen.media import labels
 from vidgen.media.geometry.cleaning import cleaned
 from vidgen.media.geometry.coordinates import grid, sample, scaling

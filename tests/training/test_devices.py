@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 import torch
 from safetensors.torch import load_file
+from toy_street import Street
 
 import vidgen
 from flow.files import write_flow
@@ -16,7 +17,6 @@ from tests.animation.moving_scenes import waterfall
 from vidgen.animation.video_texture.training import CONFIGS as CLIP_CONFIGS
 from vidgen.app import cli
 from vidgen.data.drives import Drive
-from vidgen.data.street import Street
 from vidgen.media.images import read_image, write_png
 from vidgen.models.networks.compact import LabelWindow, default_blocks, default_widths
 from vidgen.models.networks.features import Vgg19Features

@@ -9,10 +9,10 @@ from pathlib import Path
 import numpy as np
 import pytest
 import torch
+from toy_street import Street
 
 import vidgen
 from vidgen.app.cli import main
-from vidgen.data.street import Street
 from vidgen.errors import ConfigError, InputError
 from vidgen.media.images import write_png
 from vidgen.media.label_names import nearest_classes

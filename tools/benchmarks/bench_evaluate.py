@@ -36,8 +36,11 @@ from corrupt import noise
 from rich.console import Console
 from rich.table import Table
 
+sys.path.append(str(Path(__file__).resolve().parents[2] / "examples"))
+
+from toy_street import Street
+
 from flow.engines import create_engine
-from vidgen.data.street import Street
 from vidgen.evaluation.measure import evaluate
 from vidgen.evaluation.metrics import quality, temporal
 from vidgen.media.frames import open_sink

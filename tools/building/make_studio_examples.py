@@ -5,6 +5,7 @@ python tools/building/make_studio_examples.py --only covers
 """
 
 import argparse
+import sys
 import tempfile
 from collections.abc import Iterable, Sequence
 from fractions import Fraction
@@ -14,8 +15,11 @@ from typing import Any
 import cv2
 import numpy as np
 
+sys.path.append(str(Path(__file__).resolve().parents[2] / "examples"))
+
+from toy_street import Street, StreetFrame
+
 import vidgen
-from vidgen.data.street import Street, StreetFrame
 from vidgen.inference.model import Translation
 from vidgen.labeling.writing import overlay
 from vidgen.media import images, labels

@@ -4,6 +4,7 @@ python tools/building/street_classes.py data/things  # photos/CLASS/*.png and sk
 python tools/building/street_classes.py data/things --num-streets 40 --size 32
 """
 
+import sys
 from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
@@ -12,7 +13,10 @@ import click
 import cv2
 import numpy as np
 
-from vidgen.data.street import CLASSES, Street, StreetFrame
+sys.path.append(str(Path(__file__).resolve().parents[2] / "examples"))
+
+from toy_street import CLASSES, Street, StreetFrame
+
 from vidgen.media.images import write_png
 from vidgen.media.imaging.edge_maps import WHITE_FROM, EdgeMapOptions, drawn, edge_map
 

@@ -169,7 +169,8 @@ import sys
 from pathlib import Path
 import torch
 from torchvision.models import vgg19
-from vidgen.data.street import Street, write_clip
+sys.path.append("examples")
+from toy_street import Street, write_clip
 folder = Path(sys.argv[1])
 for seed in range(2):
     write_clip(folder, Street(seed, 48, 96, 12), 12)

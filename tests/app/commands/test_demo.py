@@ -78,9 +78,8 @@ def test_the_demo_of_an_earlier_release_can_be_overwritten(tmp_path: Path) -> No
 
 @pytest.mark.long
 def test_the_demo_leaves_one_page_whose_videos_show_the_same_frame(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(demo_street, "TRAINING_SEEDS", range(1, 3))
-    monkeypatch.setattr(demo_street, "TRAINING_FRAMES", 11)
-    monkeypatch.setattr(demo_street, "UNSEEN_FRAMES", 5)
+    monkeypatch.setattr(demo_street, "NUM_DRIVES", 2)
+    monkeypatch.setattr(demo_street, "NUM_FRAMES", 5)
     monkeypatch.setattr(demo_street, "HEIGHT", 64)
     monkeypatch.setattr(demo_street, "WIDTH", 128)
     out = tmp_path / "demo"
@@ -97,7 +96,7 @@ def test_the_demo_leaves_one_page_whose_videos_show_the_same_frame(tmp_path: Pat
     assert "://" not in page
     assert result["scores"]["warp_error@1"] is not None
     assert (out / "preview.png").stat().st_size > 1000
-    assert {entry.name for entry in out.iterdir()} == demo_street.WRITTEN - {"result.json"}
+    assert {entry.name for entry in out.iterdir()} == demo_street.WRITTEN - {"config.yaml", "data", "labels.png", "result.json"}
     with pytest.raises(OutputExistsError, match="demo: contains an earlier demo"):
         functions.demo(out, minutes=0.02)
     (out / "thesis.tex").touch()

@@ -14,7 +14,7 @@ from flow.files import read_flow, write_flow
 from flow.synthetic import Scenes
 from tests.app import functions
 from vidgen.app.cli import progress as displays
-from vidgen.data.street_pairs import held_out_pairs
+from vidgen.data.rendered.flow_pairs import held_out_pairs
 from vidgen.errors import InputError, OutputError
 from vidgen.evaluation.flow_table import as_text, table
 from vidgen.media.frames import open_sink, open_source

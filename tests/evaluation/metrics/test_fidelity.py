@@ -6,10 +6,10 @@ import cv2
 import numpy as np
 import pytest
 import torch
+from toy_street import Street
 
 from tests.evaluation.test_measure import grainy, pan
 from vidgen.app import cli
-from vidgen.data.street import Street
 from vidgen.evaluation import evaluate
 from vidgen.evaluation.metrics.temporal import ROUNDING_ERROR, columns_of, find_cuts, summarize
 

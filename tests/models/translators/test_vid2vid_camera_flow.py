@@ -6,11 +6,11 @@ import cv2
 import numpy as np
 import pytest
 import torch
+from toy_street import Street, write_clip
 
 import vidgen
 from flow.warp import warp
 from tests.street_scenes import ROAD, SIZE, drive, maps
-from vidgen.data.street import Street, write_clip
 from vidgen.errors import ConfigError
 from vidgen.inference.model import Options
 from vidgen.models.translators import vid2vid

@@ -74,7 +74,7 @@ class Demo(Task):
     own_clip: bool = False
     """Label an included clip from one painted frame instead, train on it, and render edits."""
     street: bool = False
-    """Train on procedurally generated streets instead, and measure on an unseen one."""
+    """Train on rendered drives instead, and measure on an unseen one."""
     seed: Seed = 0
     overwrite: Overwrite = False
 

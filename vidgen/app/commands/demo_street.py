@@ -1,42 +1,39 @@
-"""The demo on procedural streets: fine-tune the included model, translate an unseen street, and evaluate it."""
+"""The demo on rendered drives: train on some, translate an unseen one beside `street-hd`, and evaluate it."""
 
 import logging
+import shutil
 import time
 from fractions import Fraction
-from importlib.resources import files
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 
 import vidgen
+from vidgen.app.commands.drive import drive
 from vidgen.app.pages import players, templates
-from vidgen.data.street import Street, StreetFrame, write_clip
 from vidgen.evaluation.measure import evaluate
 from vidgen.evaluation.report import Report
 from vidgen.inference.model import Model
 from vidgen.media.frames import open_sink, open_source
 from vidgen.media.images import write_png
-from vidgen.media.labels import STREET
-from vidgen.models.weights import checkpoints
 from vidgen.system import durable, progress
 from vidgen.system.platforms import quoted
+from vidgen.training.data import rendered_drives
 from vidgen.training.train import train
 
 log = logging.getLogger(__name__)
 
 HEIGHT, WIDTH, FPS = 128, 256, 12
-TRAINING_SEEDS, TRAINING_FRAMES = range(1, 5), 48
-VARIETY = 0.1
-"""Small color variation between streets, since labels do not determine colors and training is short."""
-UNSEEN_FRAMES = 48
+NUM_DRIVES, NUM_FRAMES = 5, 48
+"""One of the drives is left unseen."""
 MAX_VIDEO_BYTES = 12e6
-SHIPPED = "street-world"
+SHIPPED = "street-hd"
 
 WRITTEN = {
-    *("config.yaml", "data", "index.html", "labels.mp4", "labels.png", "preview.png", "result.mp4", "result.mp4.json", "run"),
+    *("drives", "index.html", "labels.mp4", "preview.png", "result.mp4", "result.mp4.json", "run"),
     *("scores.json", "shipped.mp4", "shipped.mp4.json", "truth.mp4", "unseen"),
-    "result.json",  # written by 0.1
+    *("config.yaml", "data", "labels.png", "result.json"),  # written by earlier releases
 }
 """The files in the folder of a demo."""
 
@@ -53,38 +50,34 @@ def demo(out: Path, *, minutes: float = 4.0, seed: int = 0, overwrite: bool = Fa
 
     Args:
         minutes: training time; the schedule is scaled to fit.
-        seed: for the unseen street and the training.
+        seed: for the drives and the training.
 
     Returns:
         the page, scores, and seconds taken.
     """
     started = time.monotonic()
-    data, unseen = out / "data", out / "unseen"
-    for number in progress.follow(TRAINING_SEEDS, "rendering streets to train on", len(TRAINING_SEEDS)):
-        write_clip(data, Street(number, HEIGHT, WIDTH, FPS, VARIETY), TRAINING_FRAMES)
-    frames = list(Street(1000 + seed, HEIGHT, WIDTH, FPS, VARIETY).frames(UNSEEN_FRAMES))
-    _write_unseen(unseen, frames)
-    has_shipped = SHIPPED in checkpoints.shipped()
-    shown = [_show_shipped(out, unseen)] if has_shipped else []
-    config = out / "config.yaml"
-    durable.write_text(config, files("vidgen.app.commands").joinpath("demo.yaml").read_text("utf-8"))
+    data, unseen = out / "drives", out / "unseen"
+    if rendered_drives.options_of(data) is not None:  # of an earlier demo, perhaps with another seed
+        shutil.rmtree(data)
+    drive(data, pairs=NUM_DRIVES, size=f"{WIDTH}x{HEIGHT}", fps=FPS, seconds=NUM_FRAMES / FPS, road="town", seed=seed)
+    for kind in ("images", "labels", "instances"):
+        shutil.copytree(next((data / "val" / kind).iterdir()), unseen / kind, dirs_exist_ok=True)
     log.info("training for %g minutes", minutes)
-    sets = [f"data.root={data}", f"train.seed={seed}", *([] if has_shipped else ["train.init=null"])]
-    trained = train(config, out / "run", sets=sets, overwrite=overwrite, time_limit_seconds=60 * minutes)
-    log.info("translating an unseen street")
+    sets = [f"train.seed={seed}", "model.generator.num_footage_frames=0"]
+    trained = train(data, out / "run", sets=sets, overwrite=overwrite, time_limit_seconds=60 * minutes)
     model = Model.load(out / "run")
-    inputs = model.open(unseen / "labels", instances=unseen / "instances", frame_rate=Fraction(FPS))
-    with progress.task("translating", inputs.main.num_frames) as report:
-        model.translate(inputs).save(out / "result.mp4", overwrite=True, report=report)
-    result = [frame.pixels for frame in open_source(out / "result.mp4")]
-    _write_images(out, frames, result)
+    for name, each in {"result.mp4": model, "shipped.mp4": Model.load(SHIPPED)}.items():
+        inputs = each.open(unseen / "labels", frame_rate=Fraction(FPS))
+        with progress.task("translating an unseen drive", inputs.main.num_frames) as report:
+            each.translate(inputs, table=model.table).save(out / name, overwrite=True, report=report)
+    _write_images(out, model)
     log.info("measuring")
     scores = evaluate(str(out / "result.mp4"), source=str(unseen / "images"), target=str(unseen / "images"), strides=(1,))
     truth = evaluate(str(unseen / "images"), source=str(unseen / "images"), strides=(1,))
     both = {"result": scores, "truth": truth}
     durable.write_json(out / "scores.json", {name: item.relative_to(out).to_dict() for name, item in both.items()})
     seconds = time.monotonic() - started
-    _write_page(out, model, scores, truth, trained, shown)
+    _write_page(out, model, scores, truth, trained)
     return {
         "page": str(out / "index.html"),
         "training_minutes": trained["minutes"],
@@ -94,41 +87,20 @@ def demo(out: Path, *, minutes: float = 4.0, seed: int = 0, overwrite: bool = Fa
     }
 
 
-def _show_shipped(out: Path, unseen: Path) -> tuple[str, str]:
-    """Translate with the included model, to have a result before training; returns a caption and the video."""
-    log.info("translating with the included model %s", SHIPPED)
-    model = Model.load(Path(SHIPPED))
-    inputs = model.open(unseen / "labels", instances=unseen / "instances", frame_rate=Fraction(FPS))
-    with progress.task("translating", inputs.main.num_frames) as report:
-        model.translate(inputs).save(out / "shipped.mp4", overwrite=True, report=report)
-    log.info("see %s", out / "shipped.mp4")
-    return f"{SHIPPED}: included model, before this training", "shipped.mp4"
-
-
-def _write_unseen(folder: Path, frames: list[StreetFrame]) -> None:
-    for index, frame in enumerate(frames):
-        for role in ("images", "labels", "instances"):
-            pixels = {"images": frame.image, "labels": frame.labels, "instances": frame.instances}[role]
-            write_png(folder / role / f"{index:05d}.png", pixels)
-
-
-def _write_images(out: Path, frames: list[StreetFrame], result: list[np.ndarray]) -> None:
+def _write_images(out: Path, model: Model) -> None:
     """Write the label video, the ground truth, and an image of both with the result."""
-    shown = {"labels.mp4": [STREET.colorize(frame.labels) for frame in frames], "truth.mp4": [frame.image for frame in frames]}
-    for name, images in shown.items():
+    assert model.table is not None
+    maps = [model.table.colorize(frame.pixels) for frame in open_source(out / "unseen" / "labels", kind="labels")]
+    truth, result = ([frame.pixels for frame in open_source(out / name)] for name in ("unseen/images", "result.mp4"))
+    for name, images in {"labels.mp4": maps, "truth.mp4": truth}.items():
         with open_sink(out / name, time_base=Fraction(1, FPS), frame_rate=Fraction(FPS), overwrite=True) as sink:
             for index, pixels in enumerate(images):
                 sink.write(pixels, index)
-    write_png(out / "labels.png", STREET.colorize(frames[0].labels))
-    columns = []
-    for index in (len(frames) // 4, len(frames) // 2, len(frames) - 1):
-        columns.append(np.concatenate([STREET.colorize(frames[index].labels), result[index], frames[index].image]))
-    write_png(out / "preview.png", np.concatenate(columns, axis=1))
+    shown = len(maps) // 4, len(maps) // 2, len(maps) - 1
+    write_png(out / "preview.png", np.hstack([np.vstack([maps[index], result[index], truth[index]]) for index in shown]))
 
 
-def _write_page(
-    out: Path, model: Model, scores: Report, truth: Report, trained: dict[str, Any], shown: list[tuple[str, str]]
-) -> None:
+def _write_page(out: Path, model: Model, scores: Report, truth: Report, trained: dict[str, Any]) -> None:
     def text(values: Report, name: str, form: str) -> str:
         value = values.get(name)
         return "" if value is None else form.format(value)
@@ -136,7 +108,7 @@ def _write_page(
     videos = {
         "label map (input)": "labels.mp4",
         "generated, after training here": "result.mp4",
-        **dict(shown),
+        f"{SHIPPED}: included model": "shipped.mp4",
         "ground truth": "truth.mp4",
     }
     sources = {caption: open_source(out / file) for caption, file in videos.items()}
@@ -145,10 +117,9 @@ def _write_page(
         "demo.html.j2",
         version=vidgen.__version__,
         title="From a label video to a street video",
-        intro=f"The model {f'started from {SHIPPED}, which is included, and ' if shown else ''}was trained on"
-        f" {len(TRAINING_SEEDS) * TRAINING_FRAMES} frames of {len(TRAINING_SEEDS)} procedurally generated streets for"
-        f" {trained['minutes']:.1f} minutes on this machine ({model.runtime.describe()}). It was not trained on the street below"
-        " and sees only its label map.",
+        intro=f"The model was trained on {(NUM_DRIVES - 1) * NUM_FRAMES} frames of {NUM_DRIVES - 1} rendered drives for"
+        f" {trained['minutes']:.1f} minutes on this machine ({model.runtime.describe()}). It was not trained on the drive below,"
+        " and sees only its label maps.",
         videos=[{"name": caption, "color": None, "uri": clips.uri(caption)} for caption in clips.videos],
         payload={"players": {"main": {"times": clips.times, "cuts": []}}},
         scores=[
@@ -156,8 +127,7 @@ def _write_page(
             for name, form, meaning in _MEASURES
         ],
         commands=(
-            f"vidgen translate {quoted(out / 'run')} {quoted(out / 'unseen' / 'labels')}"
-            f" --instances {quoted(out / 'unseen' / 'instances')} -o again.mp4\n"
+            f"vidgen translate {quoted(out / 'run')} {quoted(out / 'unseen' / 'labels')} -o again.mp4\n"
             f"vidgen train -o {quoted(out / 'run')} --resume --set train.max_steps=1000"
         ),
     )

@@ -23,7 +23,6 @@ if TYPE_CHECKING:
 Kind = Literal["flow", "picture"]
 
 _REPLACED = ".replaced"
-_FIRST_STREET_FRAME, _PAIRS_PER_STREET = 30, 3
 _FLOW_SUFFIXES = (".flo", ".pfm")
 
 
@@ -227,7 +226,7 @@ class Table(Task):
     motorcycle: bool = False
     """Also measure on the stereo pair of scikit-image."""
     num_streets: Count = 6
-    """Number of held-out procedural streets."""
+    """Number of held-out drives to render."""
 
     def unused(self) -> Unused:
         """Weights without their engine."""
@@ -236,7 +235,7 @@ class Table(Task):
 
     def run(self, claim: durable.Claim) -> dict[str, Any]:
         """Measure on all pairs with known flow; see `vidgen.evaluation.flow_table`."""
-        from vidgen.data.street_pairs import held_out_pairs
+        from vidgen.data.rendered.flow_pairs import held_out_pairs
         from vidgen.evaluation.flow_table import table
 
         return table(
@@ -268,7 +267,7 @@ class Train(Task):
     init: Annotated[Path | None, Option("FILE")] = None
     """Start from these weights."""
     num_streets: Annotated[int, Field(ge=0)] = 0
-    """Number of procedural streets to mix in."""
+    """Number of drives to render and mix in, as frames, label maps and line art."""
     drives: Annotated[Path | None, Option("FOLDER")] = None
     """Rendered drives to mix in, from 'vidgen data drive --pairs'."""
     motion_scale: Annotated[float, Field(gt=0), Option("PIXELS")] = 3.0
@@ -349,12 +348,11 @@ class Train(Task):
 
         from flow.synthetic import read_textures
         from flow.train import fine_tune, train_supervised
-        from vidgen.data.street_pairs import rendered_pairs, street_pairs, training_streets
+        from vidgen.data.rendered.flow_pairs import rendered_pairs, training_pairs
         from vidgen.media.frames import open_source
 
         if self.video is None:
-            streets = training_streets(self.num_streets, config.height, config.width)
-            made = [pair for street in streets for _, pair in street_pairs(street, _FIRST_STREET_FRAME, _PAIRS_PER_STREET)]
+            made = training_pairs(self.num_streets, config.height, config.width)
             made += rendered_pairs(self.drives) if self.drives else []
             worn = read_textures(self.textures) if self.textures else ()
             return train_supervised(self.out, config, textures=worn, known_pairs=made, **options)

@@ -1,4 +1,4 @@
-"""A procedural street seen from a driving car, with exact labels, instances, optical flow and occlusion.
+"""The data of `train_vid2vid.py` and of many tests: a toy street, seen from a driving car, with exact labels and flow.
 
 Everything is a flat textured polygon, so depth and motion of every pixel are known in closed form, and the seed determines every
 frame at any size.
@@ -10,10 +10,10 @@ from pathlib import Path
 
 import numpy as np
 
-from vidgen.data.street import rendering
-from vidgen.data.street.textures import Array
-from vidgen.data.street.things import CLASSES
-from vidgen.data.street.world import World
+from toy_street import rendering
+from toy_street.textures import Array
+from toy_street.things import CLASSES
+from toy_street.world import World
 from vidgen.media import images
 
 __all__ = ["CLASSES", "Street", "StreetFrame", "write_clip"]

@@ -6,11 +6,11 @@ import cv2
 import numpy as np
 import pytest
 import torch
+from toy_street import CLASSES, Street, StreetFrame, rendering, write_clip
+from toy_street.polygons import Builder, Sun, join, upright
+from toy_street.world import Camera, Scene, World
 
 from flow.warp import warp
-from vidgen.data.street import CLASSES, Street, StreetFrame, rendering, write_clip
-from vidgen.data.street.polygons import Builder, Sun, join, upright
-from vidgen.data.street.world import Camera, Scene, World
 from vidgen.media import images
 
 NAMES = [name for name, _ in CLASSES]

@@ -5,7 +5,7 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import ArrayLike
 
-from vidgen.data.street.polygons import (
+from toy_street.polygons import (
     BUILDING_LAYER,
     GROUND_LAYER,
     MARKING_LAYER,
@@ -19,7 +19,7 @@ from vidgen.data.street.polygons import (
     hull,
     upright,
 )
-from vidgen.data.street.textures import Array, Color
+from toy_street.textures import Array, Color
 from vidgen.media.labels import STREET
 
 CLASSES = tuple(zip(STREET.names, STREET.colors, strict=True))

@@ -11,10 +11,10 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from vidgen.data.street import textures, things
-from vidgen.data.street.polygons import MARKING_LAYER, Mesh, cross
-from vidgen.data.street.textures import Array
-from vidgen.data.street.world import Scene
+from toy_street import textures, things
+from toy_street.polygons import MARKING_LAYER, Mesh, cross
+from toy_street.textures import Array
+from toy_street.world import Scene
 
 _NEAR = 0.4
 _SMALLEST = 0.15

@@ -11,8 +11,8 @@ import cv2
 import numpy as np
 from numpy.typing import ArrayLike
 
-from vidgen.data.street import textures
-from vidgen.data.street.textures import Array
+from toy_street import textures
+from toy_street.textures import Array
 
 SURFACE = np.dtype(
     [

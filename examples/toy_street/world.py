@@ -7,10 +7,10 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from vidgen.data.street import things
-from vidgen.data.street.polygons import BUILDING_LAYER, OBJECT_LAYER, Builder, Mesh, Sun, join
-from vidgen.data.street.textures import Array, Color
-from vidgen.data.street.things import CAR, PEDESTRIAN, SKY, House, Thing
+from toy_street import things
+from toy_street.polygons import BUILDING_LAYER, OBJECT_LAYER, Builder, Mesh, Sun, join
+from toy_street.textures import Array, Color
+from toy_street.things import CAR, PEDESTRIAN, SKY, House, Thing
 
 _CHUNK_LENGTH = 48.0
 _NUM_CHUNKS = 6

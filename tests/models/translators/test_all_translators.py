@@ -24,7 +24,6 @@ from vidgen.models.translators import (
 )
 from vidgen.models.translators.base import Translator
 from vidgen.models.translators.settings import FeatureSettings, ScaleSchedule
-from vidgen.models.vid2vid.settings.published import PublishedSettings
 from vidgen.models.weights import pretrained
 from vidgen.training.loop import LoopSettings, Trainer
 from vidgen.types import Batch, Condition, Pretrained, Stage, Step
@@ -43,7 +42,7 @@ def _vid2vid(**changes: Any) -> vid2vid.Config:
     )
     return vid2vid.Config(
         num_labels=CLASSES,
-        generator=PublishedSettings(base_channels=8, num_downsamplings=2, num_blocks=2, num_local_blocks=1, **shape),
+        generator={"base_channels": 8, "num_downsamplings": 2, "num_blocks": 2, "num_local_blocks": 1, **shape},
         discriminators=discriminators,
         losses=_NO_WEIGHTS_FILE,
         schedules=schedules,

@@ -17,7 +17,9 @@ from vidgen.models.vid2vid.blocks.references import ReferenceFrames
 from vidgen.models.vid2vid.explanation import explain_frame
 from vidgen.models.vid2vid.model import Vid2Vid
 from vidgen.models.vid2vid.recurrence import FrameInputs, frame_pyramid
-from vidgen.models.vid2vid.settings import Config, Generator
+from vidgen.models.vid2vid.settings import Config
+from vidgen.models.vid2vid.settings.compact import CompactSettings
+from vidgen.models.vid2vid.settings.windows import WindowSettings
 from vidgen.types import Batch, Condition, Output
 
 
@@ -86,7 +88,7 @@ class WindowModel(Vid2Vid):
     """
 
     def __init__(self, config: Config, *, has_ids: bool = True) -> None:
-        settings = config.generator_as(Generator)
+        settings = config.generator_as(WindowSettings)
         super().__init__(config, settings.num_scales)
         self.settings = settings
         self.has_ids = has_ids and config.num_labels > 0
@@ -148,7 +150,7 @@ class WindowModel(Vid2Vid):
         anchor = Anchor.in_memory(inputs.memory)
         if anchor is None:
             return inputs
-        is_due = anchor.age >= self.settings.anchor_frames
+        is_due = anchor.age >= self.config.generator_as(CompactSettings).anchor_frames
         if not torch.compiler.is_exporting() and not is_due.any():
             return inputs
         *coarser, past = inputs.past

@@ -20,7 +20,8 @@ from vidgen.models.vid2vid.blocks.guidance import FLOW_SCALE, GUIDED_FLOW_GAIN, 
 from vidgen.models.vid2vid.losses.flow import flow_losses
 from vidgen.models.vid2vid.losses.paired import VideoLosses
 from vidgen.models.vid2vid.recurrence import Drawing, FrameInputs, Layer
-from vidgen.models.vid2vid.settings import Config, Generator
+from vidgen.models.vid2vid.settings import Config
+from vidgen.models.vid2vid.settings.published import PublishedSettings
 from vidgen.models.vid2vid.stages import scheduled_stages
 from vidgen.models.vid2vid.windows import ConditionWindow, WindowModel
 from vidgen.types import Batch, Losses, Output, Stage, Step
@@ -29,8 +30,10 @@ from vidgen.types import Batch, Losses, Output, Stage, Step
 class PublishedModel(WindowModel):
     """vid2vid as it was published. Its discriminators judge a frame both before and after blending."""
 
+    settings: PublishedSettings
+
     def __init__(self, config: Config) -> None:
-        settings = config.generator_as(Generator)
+        settings = config.generator_as(PublishedSettings)
         super().__init__(config, has_ids=not settings.num_references)  # its references are stored with one-hot planes
         self.generator.extend(_scales(config, settings))
         self.size_multiple = 2 ** (settings.num_downsamplings + settings.num_scales - 1)
@@ -55,7 +58,7 @@ class PublishedModel(WindowModel):
 
     @classmethod
     def stages(cls, config: Config, steps_per_epoch: int) -> tuple[Stage, ...]:
-        num_scales = config.generator_as(Generator).num_scales
+        num_scales = config.generator_as(PublishedSettings).num_scales
         return scheduled_stages(config, steps_per_epoch, num_scales=num_scales, warms_up_on_stills=False)
 
     def generator_losses(self, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
@@ -70,7 +73,7 @@ class PublishedModel(WindowModel):
         return replace(super().objective, judges_raw=True)
 
 
-def _scales(config: Config, settings: Generator) -> list[nn.Module]:
+def _scales(config: Config, settings: PublishedSettings) -> list[nn.Module]:
     """Build the networks of all scales, coarsest first."""
     channels = (config.channels_per_frame * config.num_input_frames, 3 * (config.num_input_frames - 1))
     shared: dict[str, Any] = {

@@ -24,12 +24,9 @@ from vidgen.models.vid2vid.settings.paired import PairedSettings
 from vidgen.models.vid2vid.settings.published import PublishedSettings
 from vidgen.models.vid2vid.settings.street_hd import StreetHdSettings
 from vidgen.models.vid2vid.settings.textured import TexturedSettings
-from vidgen.models.vid2vid.settings.windows import WindowSettings
 from vidgen.types import Input, Pretrained
 
-Generator = WindowSettings
-
-__all__ = ["Config", "Discriminators", "Generator", "LossWeights", "PastCorruption", "Region", "Schedule", "inputs", "pretrained"]
+__all__ = ["Config", "Discriminators", "LossWeights", "PastCorruption", "Region", "Schedule", "inputs", "pretrained"]
 
 
 def _migration(settings: type[GeneratorSettings]) -> BeforeValidator:

@@ -66,7 +66,6 @@ nav:
       - Weather and ground truth: recipes/weather.md
       - Your own drive in any weather: recipes/own-drive.md
       - Label a drive: recipes/label-drives.md
-      - Earlier street models: recipes/street-gan.md
   - Photos and loops:
       - Animate a photo: recipes/photos.md
       - Loop a clip, or learn it: recipes/clips.md

@@ -125,6 +125,17 @@ def _streets_are_built_once() -> Iterator[None]:
         yield
 
 
+@pytest.fixture(scope="session")
+def plain_street(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The file of a small, untrained compact generator that reads the label and instance maps of the toy street."""
+    from tests.exporting import write_model
+
+    model = {"kind": "vid2vid", "generator": {"kind": "compact", "width": 0.25}, "losses": {"perceptual_weight": 0}}
+    model["discriminators"] = {"patch": False, "num_temporal_scales": 0}
+    condition = {"labels": {"table": "street"}, "instances": "instances"}
+    return write_model(tmp_path_factory.mktemp("model") / "plain.safetensors", model, condition, (128, 256))
+
+
 @pytest.fixture
 def fresh_streets(monkeypatch: pytest.MonkeyPatch) -> None:
     """Build each street anew, as outside the tests."""

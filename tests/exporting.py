@@ -173,7 +173,10 @@ def write_model(path: Path, model: dict[str, Any], condition: dict[str, Any], si
     torch.manual_seed(1)
     module = translators.find(model["kind"])
     settings = ConditionSettings(**condition)
-    num_labels = condition["labels"]["num_classes"] if "labels" in condition else 0
+    table = None
+    if stated := condition.get("labels"):
+        table = labels.named(stated["table"]) if "table" in stated else labels.plain(stated["num_classes"])
+    num_labels = table.num_classes if table else 0
     follows: dict[str, Any] = {}
     if model["kind"] not in ("singan", "consingan"):
         follows = {
@@ -197,7 +200,6 @@ def write_model(path: Path, model: dict[str, Any], condition: dict[str, Any], si
         translator.references.fill(packed, 3)
     if hasattr(translator, "num_begun_scales"):
         translator.num_begun_scales.fill_(translator.pyramid.num_levels)
-    table = labels.plain(num_labels) if num_labels else None
     card = ModelCard(config, settings.model_dump(mode="json"), table, size)
     path.write_bytes(pack(translator.state_dict(), card.metadata()))
     return path

@@ -19,9 +19,9 @@ def _maps(tmp_path, monkeypatch):
         images.write_png(tmp_path / "maps" / f"{number}.png", classes)
 
 
-@pytest.mark.parametrize("model", ["street", "street-world"])
-def test_a_sheet_ends_with_the_frame_and_shows_when_the_past_is_used(model):
-    line = ["translate", model, "maps", "--label-encoding", "street", "--work-size", "input"]
+@pytest.mark.parametrize("model", ["street", None])
+def test_a_sheet_ends_with_the_frame_and_shows_when_the_past_is_used(model, plain_street):
+    line = ["translate", model or str(plain_street), "maps", "--label-encoding", "street", "--work-size", "input"]
     assert cli.main([*line, "-o", "plain", "--backend", "torch"]) == 0
     assert cli.main([*line, "-o", "sheets", "--explain"]) == 0
     plain, sheets = (np.stack([frame.pixels for frame in open_source(name)]) for name in ("plain", "sheets"))
@@ -32,7 +32,7 @@ def test_a_sheet_ends_with_the_frame_and_shows_when_the_past_is_used(model):
         assert masks[-1].min() < 220 < np.median(masks[-1])
         assert sheets.shape[1] > 3 * HEIGHT
     else:
-        assert masks[-1].mean() < 220
+        assert masks[-1].min() < 220
         first_row = sheets[:, : sheets.shape[1] // 2]
         assert np.array_equal(first_row[1:, -HEIGHT:, WIDTH : 2 * WIDTH], plain[:-1])
 

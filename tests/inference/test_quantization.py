@@ -79,9 +79,7 @@ def test_nothing_is_written_if_int8_does_not_work(name, channels, has_input, mes
 @pytest.mark.slow
 def test_the_sky_of_a_long_video_gets_no_grain(tmp_path):
     maps = [frame.labels for frame in Street(9, 128, 256).frames(40)]
-    export("street-world", tmp_path / "model.onnx", precision="int8", check_on=_folder(tmp_path / "maps", maps[:8]))
-    skies = [
-        list(Model.load(path).translate(maps))[-1][:12, 110:150].astype(float) for path in (tmp_path / "model.onnx", "street-world")
-    ]
+    export("any", tmp_path / "model.onnx", precision="int8", check_on=_folder(tmp_path / "maps", maps[:8]))
+    skies = [list(Model.load(path).translate(maps))[-1][:12, 110:150].astype(float) for path in (tmp_path / "model.onnx", "any")]
     rounded, exact = (np.abs(np.diff(sky, 2, axis=1)).mean() for sky in skies)
     assert rounded < 1.3 * exact

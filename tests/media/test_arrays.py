@@ -114,8 +114,8 @@ def test_files_arrays_and_tensors_get_equal_scores(tmp_path: Path) -> None:
 
 
 @pytest.mark.long
-def test_a_model_translates_tensors_to_tensors() -> None:
-    model = vidgen.load("street-world", device="cpu")
+def test_a_model_translates_tensors_to_tensors(plain_street) -> None:
+    model = vidgen.load(plain_street, device="cpu")
     expected = list(model.translate(IDS[:2], table=model.table, work_size="input"))
     result = model.translate(torch.from_numpy(IDS[:2]).long(), table=model.table, work_size="input").to_tensor()
     assert result.shape == (2, 3, 32, 48)

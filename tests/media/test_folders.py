@@ -115,7 +115,7 @@ def test_a_folder_may_hold_a_single_video(out: str, result: str) -> None:
 def test_label_maps_stand_for_their_clips_where_label_maps_are_read() -> None:
     write("a.mp4 a.labels.mkv b.labels.mkv")
     tasks = [
-        Translate(model="street-world", clips="footage"),
+        Translate(model="street-hd", clips="footage"),
         Translate(model="flowers", clips="footage"),
         Deflicker(clips="footage"),
     ]

@@ -107,8 +107,8 @@ def test_the_table_beside_label_maps_decides(tmp_path):
     assert np.array_equal(reader.read(*source), street("camvid"))
 
 
-def test_a_model_draws_the_same_frames_from_another_table():
-    model = vidgen.load("street-world")
+def test_a_model_draws_the_same_frames_from_another_table(plain_street):
+    model = vidgen.load(plain_street)
     (expected,), (found,) = (model.translate([street(name)]) for name in ("street", "cityscapes"))
     assert np.array_equal(found, expected)
     assert np.array_equal(model.session((64, 96)).step(street("palette:camvid_32")), expected)

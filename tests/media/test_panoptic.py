@@ -56,9 +56,9 @@ def test_an_instance_map_may_have_any_flat_colors_but_is_no_photo():
         labels.instance_ids(photo(0), "map")
 
 
-@pytest.mark.parametrize("model", ["street-world", "street"])
-def test_a_model_gets_the_objects_without_a_second_input(model):
-    session = vidgen.load(model).session(OBJECTS.shape, work_size="input")
+@pytest.mark.parametrize("model", [None, "street"])
+def test_a_model_gets_the_objects_without_a_second_input(model, plain_street):
+    session = vidgen.load(model or plain_street).session(OBJECTS.shape, work_size="input")
     arrays = session.build({"labels": Frame(LAYOUTS["Cityscapes' panoptic"], 0, "map")})
     assert np.array_equal(arrays["instances"][0, 0], CITYSCAPES)
 

@@ -51,8 +51,8 @@ def test_colors_are_numbered_with_a_warning_and_their_table_numbers_other_data_a
 
 def test_label_maps_get_the_classes_of_a_model_by_name(tmp_path: Path):
     write(tmp_path, street())
-    table = SequentialGenerator.from_pretrained("street-gan").table
-    for options in ({"label_table": "street-gan"}, {"label_table": table, "label_encoding": "cityscapes"}):
+    table = SequentialGenerator.from_pretrained("street-hd").table
+    for options in ({"label_table": "street-hd"}, {"label_table": table, "label_encoding": "cityscapes"}):
         labels = clips(tmp_path, **options)[0]["labels"][0]
         assert [table.names[labels[row, 64]] for row in (0, 35, 63)] == ["sky", "car", "road"]
     with pytest.raises(ConfigError, match="only needed if"):

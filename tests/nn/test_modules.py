@@ -122,7 +122,7 @@ def test_the_flow_network_runs_in_any_type(dtype: torch.dtype) -> None:
 
 
 def test_weights_are_plain_tensors_that_other_libraries_can_save_and_flatten() -> None:
-    generators = (nn.SequentialGenerator(condition_channels=1, **TINY), nn.SequentialGenerator.from_pretrained("street-gan"))
+    generators = (nn.SequentialGenerator(condition_channels=1, **TINY), nn.SequentialGenerator.from_pretrained("street"))
     for module in (*generators, nn.VideoDiscriminator(base_channels=4), nn.load_flow_network()):
         module.load_state_dict(safetensors.torch.load(safetensors.torch.save(module.state_dict())))
         assert len(torch.nn.utils.parameters_to_vector(module.parameters())) == sum(map(torch.numel, module.parameters()))

@@ -93,21 +93,21 @@ def test_a_street_model_takes_instances_of_the_size_of_its_labels(included):
 
 
 @pytest.mark.long
-def test_light_is_for_streets_and_has_four_names(included):
+def test_light_is_for_streets_and_has_four_names(plain_street, included):
     day, night = (included.session(SIZE, light=name, **SMALL).step(maps()[0]).mean() for name in ("day", "night"))
     assert day > 2 * night
     with pytest.raises(ConfigError, match="`light` noon: expected one of day, overcast, dusk, night"):
         included.session(SIZE, light="noon")
     with pytest.raises(ConfigError, match="`light`: is only for the models street-hd and street"):
-        vidgen.load("street-world").session((128, 256), light="day")
+        vidgen.load(plain_street).session((128, 256), light="day")
 
 
 @pytest.mark.long
-def test_the_look_ahead_is_for_streets_and_is_bounded(included):
+def test_the_look_ahead_is_for_streets_and_is_bounded(plain_street, included):
     with pytest.raises(ConfigError, match="`look_ahead` 60: expected 0 to 10 seconds"):
         list(included.translate(maps(), options=Options(look_ahead_seconds=60)))
     with pytest.raises(ConfigError, match="`look_ahead`: is only for the models street-hd and street"):
-        list(vidgen.load("street-world").translate(maps(), options=Options(look_ahead_seconds=1)))
+        list(vidgen.load(plain_street).translate(maps(), options=Options(look_ahead_seconds=1)))
 
 
 class _Labeler:

@@ -386,7 +386,7 @@ def bench_backends(repeats: int, only: str = "") -> list[dict[str, Any]]:
 
     rows = []
     with tempfile.TemporaryDirectory() as name:
-        models = {"street-world 256x128 (included)": Path("street-world")} if only in "street-world" else {}
+        models = {"any 256x144 (included)": Path("any")} if only in "any" else {}
         for case, (shape, num_labels, use_instances) in BACKEND_CASES.items():
             if only not in case:
                 continue

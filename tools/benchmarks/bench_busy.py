@@ -58,7 +58,7 @@ def busy(num_processes: int) -> Iterator[None]:
 
 def timer(backend: BackendName) -> Callable[[float], tuple[float, float]]:
     """A function that translates for some seconds and returns milliseconds per frame: elapsed, and of all threads."""
-    model = vidgen.load("street-world", device="cpu", backend=backend)
+    model = vidgen.load("any", device="cpu", backend=backend)
     session = model.session(model.trained_size, work_size="input")
     moments = itertools.cycle([moving_inputs(model, *model.trained_size, moment) for moment in range(4)])
 
@@ -104,7 +104,7 @@ def main(loads: tuple[int, ...], backend: str, turns: int) -> None:
             with busy(load):
                 found.append(np.median([[_turn(child) for child in children] for _ in range(turns)], axis=0))
     cores = cpus.available()
-    table = Table("ms per frame", "idle", *(f"beside {load}" for load in loads), title=f"street-world, {backend}, {cores} cores")
+    table = Table("ms per frame", "idle", *(f"beside {load}" for load in loads), title=f"any, {backend}, {cores} cores")
     for row, way in enumerate(WAYS):
         table.add_row(way, *(f"{times[row, 0]:.0f}" for times in found))
     table.add_row("fair share", "", *(f"{found[0][0, 1] * (1 + load) / cores:.0f}" for load in loads))

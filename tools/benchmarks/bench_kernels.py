@@ -38,8 +38,6 @@ WORKLOADS = {
     "paired": Workload(_TRANSLATE + "{paired} other.mp4", 24),
     "train": Workload("train noisy.mp4 --target clean.mp4 --steps {count} --set train.precision={precision} -o {out}", 60),
     "evaluate": Workload("evaluate flicker.mp4", 1),
-    "street-gan": Workload(_TRANSLATE + "street-gan segmentation.mkv", 30),
-    "street-world": Workload(_TRANSLATE + "street-world segmentation.mkv", 60),
 }
 
 

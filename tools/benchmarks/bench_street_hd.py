@@ -41,9 +41,9 @@ import street_hd_videos
 import street_tracks
 import street_truth
 import torch
-from bench_street_gan import MINUTE, RenderedDrive, graded_look, motion_scores, pixel_scores
 from bench_street_speed import join_drives
 from bench_streets import TABLE, Drive, drives_in, show, stills_of
+from rendered_scores import MINUTE, RenderedDrive, graded_look, motion_scores, pixel_scores
 from street_drives import DRIVES
 from street_hd_videos import Video, video_of
 from street_scores import Measured, car_likeness, objects_found

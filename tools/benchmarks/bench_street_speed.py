@@ -1,7 +1,7 @@
 """Measure the speed and the memory of the model `street`, beside another version of vidgen. The machine should be idle.
 
     python tools/benchmarks/bench_street_speed.py data/cityscapes_drives --before CHECKOUT
-    python tools/benchmarks/bench_street_speed.py data/cityscapes_drives --models street-gan street --half-size
+    python tools/benchmarks/bench_street_speed.py data/cityscapes_drives --models street-hd street --half-size
     python tools/benchmarks/bench_street_speed.py drive.mkv --before CHECKOUT
 
 The folder has labels/ and instances/, each with a folder for each drive. The drives are joined into one video, and translated with

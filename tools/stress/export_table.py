@@ -34,7 +34,7 @@ from vidgen.system.telemetry import import_openvino
 
 COLUMNS = ("model", "megabytes", "step", "onnxruntime fp32", "openvino fp32", "openvino bf16", "OpenVINO file", "pt2")
 FLOWS = {"optical flow, up to 319 pixels": 0, "optical flow, up to 639 pixels": 1}
-INCLUDED = "street-world (included, trained)"
+INCLUDED = "any (included, trained)"
 
 
 def row_of(name: str, weights: Path, folder: Path) -> dict[str, Any]:
@@ -105,7 +105,7 @@ def _models(folder: Path) -> Mapping[str, Callable[[], Path]]:
         name: (lambda case=case, index=index: write_model(folder / f"{index}.safetensors", *case))
         for index, (name, case) in enumerate(CASES.items())
     }
-    return {**made, INCLUDED: lambda: Path("street-world")}
+    return {**made, INCLUDED: lambda: Path("any")}
 
 
 @click.command()

@@ -105,8 +105,8 @@ def test_a_mistyped_folder_of_frames_is_not_taken_for_a_model():
 
 
 @pytest.mark.long
-def test_a_model_repaints():
-    vidgen.edit("clip.mkv", "out/", model="street-world", paint="car:rectangle:100,5,120,20")
+def test_a_model_repaints(plain_street):
+    vidgen.edit("clip.mkv", "out/", model=plain_street, paint="car:rectangle:100,5,120,20")
     assert error(read("out")[:, 5:20, 100:120], FRAMES[:, 5:20, 100:120]) > 10
     assert np.array_equal(read("out")[:, 25:], FRAMES[:, 25:])
 

@@ -258,7 +258,7 @@ def test_label_maps_are_read_with_the_table_beside_them(tmp_path: Path) -> None:
         write_png(tmp_path / f"{name}.png", np.where(lower_half, road, sky).astype(np.uint8))
         table = LabelTable(("sky", "road"), ((0, 0, 255), (99, 99, 99)), (sky, road))
         (tmp_path / f"{name}.png.table.json").write_text(json.dumps(table.to_dict()))
-        live(Path("street-gan"), str(tmp_path / f"{name}.png"), out=str(tmp_path / f"{name}.mkv"), work_size="input")
+        live(Path("street-hd"), str(tmp_path / f"{name}.png"), out=str(tmp_path / f"{name}.mkv"), work_size="input")
     plain, swapped = (next(iter(open_source(tmp_path / name))).pixels for name in ("plain.mkv", "swapped.mkv"))
     assert np.array_equal(plain, swapped)
 
@@ -270,7 +270,7 @@ def test_indexed_label_maps_are_read_by_their_colors(tmp_path: Path) -> None:
     indexed.putpalette([*sky, *road])
     for name, image in {"indexed": indexed, "colors": indexed.convert("RGB")}.items():
         image.save(tmp_path / f"{name}.png")
-        live(Path("street-gan"), str(tmp_path / f"{name}.png"), out=str(tmp_path / f"{name}.mkv"), work_size="input")
+        live(Path("street-hd"), str(tmp_path / f"{name}.png"), out=str(tmp_path / f"{name}.mkv"), work_size="input")
     found, expected = (next(iter(open_source(tmp_path / name))).pixels for name in ("indexed.mkv", "colors.mkv"))
     assert np.array_equal(found, expected)
 

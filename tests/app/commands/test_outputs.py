@@ -20,8 +20,8 @@ from vidgen.system import durable
 
 COMMANDS = {
     "train tiny.yaml --steps 1 -o OUT": "",
-    "translate street-world labels -o OUT": ".mp4",
-    "edit-labels street-world labels/0.png --paint road:1,1,1 -o OUT": ".png",
+    "translate street-hd labels -o OUT": ".mp4",
+    "edit-labels street-hd labels/0.png --paint road:1,1,1 -o OUT": ".png",
     "edit-image a.png b.png -o OUT": ".png",
     "animate a.png -o OUT --num-frames 2": ".mp4",
     "sample a.png -o OUT --num-samples 1": "",
@@ -35,8 +35,8 @@ COMMANDS = {
     "flow estimate a.png b.png -o OUT": ".flo",
     "flow estimate labels -o OUT": "",
     "flow train -o OUT --steps 1 --batch-size 1 --height 64 --width 64": "",
-    "styles street-world data -o OUT": ".json",
-    "models slim street-world -o OUT": ".safetensors",
+    "styles street-hd data -o OUT": ".json",
+    "models slim street-hd -o OUT": ".safetensors",
     "models import --from pix2pix a.pth -o OUT": ".safetensors",
     "data check . --write-labels OUT": ".json",
     "data drive -o OUT --seconds 0.1": ".mkv",

@@ -88,7 +88,7 @@ def test_an_option_that_writes_is_no_input() -> None:
         "translate street data/labels/clip0 --like drives -o drives/a.mp4",
         "translate street data/labels/clip0 --like @list.txt -o drives/a.mp4",
         "translate street data/labels/clip0/000.png --first-frame mask.png -o mask.png",
-        "translate street-world data/labels/clip0/000.png --instances mask.png -o out.png --sheet mask.png",
+        "translate street-hd data/labels/clip0/000.png --instances mask.png -o out.png --sheet mask.png",
         "animate photo.png --mask mask.png --save-mask mask.png",
         "animate photo.png --depth mask.png --save-mask mask.png",
         "evaluate drives --csv drives/b.mp4",

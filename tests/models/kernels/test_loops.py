@@ -129,10 +129,10 @@ def test_a_damaged_cache_is_reported_and_not_used(start, tmp_path):
     assert start() == ("3 compiled", True)
 
 
-def test_other_models_than_street_hd_do_not_import_numba():
+def test_other_models_than_street_hd_do_not_import_numba(plain_street):
     script = """
 import sys, numpy, vidgen
-vidgen.load("street-world", device="cpu", backend="torch").session((128, 256)).step(numpy.zeros((128, 256), "uint8"))
+vidgen.load(sys.argv[1], device="cpu", backend="torch").session((128, 256)).step(numpy.zeros((128, 256), "uint8"))
 assert "numba" not in sys.modules
 """
-    subprocess.run([sys.executable, "-c", script], check=True)
+    subprocess.run([sys.executable, "-c", script, plain_street], check=True)

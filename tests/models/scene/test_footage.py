@@ -181,8 +181,8 @@ def test_footage_survives_resuming_and_slimming_and_can_be_left_out(tmp_path):
 
 @pytest.mark.long
 @pytest.mark.parametrize("threads", [1, 2])
-def test_a_stream_has_the_frames_of_a_session_however_many_threads_make_them(footage, monkeypatch, tmp_path, threads):
-    model, maps = vidgen.load("street-world", device="cpu"), [labels(time).astype(np.uint8) for time in range(6, 12)]
+def test_a_stream_has_the_frames_of_a_session_however_many_threads_make_them(plain_street, footage, monkeypatch, tmp_path, threads):
+    model, maps = vidgen.load(plain_street, device="cpu"), [labels(time).astype(np.uint8) for time in range(6, 12)]
     monkeypatch.setattr(model, "footage", footage)
     monkeypatch.setattr(cpus, "allowed", lambda: threads)
     write_png(tmp_path / "first.png", GRAY)

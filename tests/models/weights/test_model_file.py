@@ -198,11 +198,11 @@ def test_a_model_of_other_classes_starts_each_class_from_the_most_alike(module: 
 
 def test_an_unknown_name_is_no_shipped_model(tmp_path: Path) -> None:
     with pytest.raises(CheckpointError, match="no such weights file or run folder"):
-        find_weights(tmp_path / "street-world-that-is-not")
+        find_weights(tmp_path / "street-that-is-not")
 
 
-def test_two_classes_never_start_from_the_same_vector() -> None:
-    card, weights, path = model_file.read_card(Path("street-world"))
+def test_two_classes_never_start_from_the_same_vector(plain_street) -> None:
+    card, weights, path = model_file.read_card(plain_street)
     table = LabelTable(("grass", "tree"), ((0, 0, 0), (1, 1, 1)), (0, 1))
     mine = ModelCard(card.model.model_copy(update={"num_labels": 2}), card.condition, table, card.size)
     torch.manual_seed(0)
@@ -212,8 +212,8 @@ def test_two_classes_never_start_from_the_same_vector() -> None:
     assert (grass - tree).norm() > tree.norm() / 2
 
 
-def test_the_outlines_of_instances_keep_their_weights_with_another_table():
-    card, weights, path = model_file.read_card(Path("street-world"))
+def test_the_outlines_of_instances_keep_their_weights_with_another_table(plain_street):
+    card, weights, path = model_file.read_card(plain_street)
     table = LabelTable(("tree",), ((0, 0, 0),), (0,))
     mine = ModelCard(card.model.model_copy(update={"num_labels": 1}), card.condition, table, card.size)
     model_file.start_from(translator := mine.build(), mine, weights, path)

@@ -14,8 +14,6 @@ _TRANSLATORS = Path(vidgen.__file__).parent / "models" / "translators"
 _FIRST = (
     "street-hd",
     "street",
-    "street-gan",
-    "street-world",
     "vid2vid/street_enhancer",
     "vid2vid/one_clip_lean",
     "vid2vid/one_clip",

@@ -1,11 +1,9 @@
-"""Fine-tune `street-gan` on a filmed drive, and compare that with three times as long a training from scratch.
+"""Fine-tune `street-hd` on a filmed drive, and compare it with the included model.
 
-    python tools/benchmarks/bench_street_gan_tuning.py data/camvid -o runs/tuning
-    python tools/benchmarks/bench_street_gan_tuning.py data/camvid -o runs/tuning --init street-hd
+    python tools/benchmarks/bench_street_tuning.py data/camvid -o runs/tuning
 
-The folder has images/ and labels/ of one drive. Both runs learn from its first half with the same recipe on one thread, which
-needs a core to itself. They are measured on its last quarter. The frames in between are not used.
-Other models are only fine-tuned: `street-hd` cannot learn its geometry from a filmed drive.
+The folder has images/ and labels/ of one drive. The run learns from its first half on one thread, which needs a core to itself.
+Both models are measured on its last quarter. The frames in between are not used.
 """
 
 import argparse
@@ -21,9 +19,7 @@ from vidgen.evaluation.look import look_distance
 from vidgen.media import images
 from vidgen.media.frames import open_source
 
-START = Path("street-gan")
-SCRATCH_FACTOR = 3
-FROM_SCRATCH = ("train.init=null", "train.stretch=1", "train.stretch_from=[]")
+START = Path("street-hd")
 
 
 def split(drive: Path, out: Path) -> None:
@@ -59,17 +55,12 @@ def main() -> None:
         parser.error(f"{out} exists already")
     split(options.drive, out)
 
-    tuned, scratch = out / "fine-tuned", out / "from-scratch"
+    tuned = out / "fine-tuned"
     vidgen.train(out / "train", out=tuned, init=options.init, time_limit_seconds=seconds, threads=1)
-    models = [options.init, tuned]
-    if options.init == START:
-        recipe = Path(shutil.copyfile(tuned / "config.yaml", out / "recipe.yaml"))
-        vidgen.train(recipe, out=scratch, sets=FROM_SCRATCH, time_limit_seconds=SCRATCH_FACTOR * seconds, threads=1)
-        models.append(scratch)
 
     real = Measured(np.stack([frame.pixels for frame in open_source(out / "test/images")]))
     last_frames = [real.frames[-1]]
-    for path in models:
+    for path in (options.init, tuned):
         frames = np.stack(list(vidgen.Model.load(path, threads=1).translate(out / "test/labels")))
         show(path.name, "held out", scores_of(Measured(frames), real))
         last_frames.append(frames[-1])

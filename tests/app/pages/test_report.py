@@ -16,9 +16,10 @@ from tests.evaluation import test_measure
 from tests.evaluation.test_measure import grainy, save
 from vidgen.app.cli import main
 from vidgen.app.commands.report import report
+from vidgen.app.pages.report import ScoredVideo, write_report
 from vidgen.errors import ConfigError, InputError, OutputError
 from vidgen.evaluation.measure import evaluate
-from vidgen.evaluation.report import read_reports
+from vidgen.evaluation.report import Report, read_reports
 from vidgen.media.frames import open_sink, open_source
 from vidgen.media.images import write_png
 
@@ -506,3 +507,26 @@ def test_a_page_names_files_without_the_folders_of_the_user(tmp_path: Path) -> N
     page = (tmp_path / "page.html").read_text()
     assert "other-source" in page
     assert tmp_path.name not in page
+
+
+@pytest.mark.parametrize("root", ["/home/anna/Kunde Acme", "clients/Acme", "Acme", r"C:\Users\anna\Acme"])
+def test_the_page_of_a_run_names_no_folder_of_its_data(tmp_path: Path, root: str) -> None:
+    (tmp_path / "Acme runs").mkdir()
+    run = write_run(tmp_path / "Acme runs" / "run")
+    (run / "config.yaml").write_text(f"# train {root}\ndata:\n  root: {root}\n  target: {root}/clip.mp4\n  rate: 30000/1001\n")
+    (run / "samples" / "step-0000050.mp4").write_bytes(b"damaged")
+    report([str(run)], tmp_path / "page.html")
+    page = text_of(tmp_path / "page.html")
+    assert "root: FOLDER target: clip.mp4 rate: 30000/1001" in page
+    assert "step-0000050.mp4: not a readable video" in page
+    assert not any(name in page for name in ("Acme", "anna"))
+
+
+def test_a_page_names_no_folder_of_relative_paths_or_of_videos_that_were_left_out(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    file = measure(save(Path("Acme/out"), pan(3)), save(Path("Acme/in"), pan(3)), Path("scores.json"), findings=False)
+    scored = [ScoredVideo("out", file, Report.model_validate_json(file.read_text()))]
+    write_report(scored, [], Path("page.html"), left_out=["/home/anna/b.mp4: not a readable video"])
+    page = text_of(Path("page.html"))
+    assert "left out: b.mp4" in page
+    assert not any(name in page for name in ("Acme", "anna"))

@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING, Any
 
 import vidgen
 from vidgen.app.pages import curves, findings, players, templates
+from vidgen.app.pages.privacy import FolderFilter, settings_without_folders
 from vidgen.errors import ConfigError, InputError, printable
 from vidgen.evaluation.compare import compare_reports, distance_from_best, is_contest
 from vidgen.evaluation.metrics.score import METRICS, RENAMED, Score, base_of
@@ -33,7 +34,7 @@ from vidgen.media import images, paths
 from vidgen.media.frames import FOLDER_FRAME_RATE, Frame, FrameSource, ImageSource, open_source
 from vidgen.media.maps import open_maps
 from vidgen.media.partners import with_square_pixels
-from vidgen.system import durable
+from vidgen.system import config, durable
 
 if TYPE_CHECKING:
     from vidgen.evaluation.metrics.temporal import Columns
@@ -121,29 +122,29 @@ def write_report(
             "charts": visuals.get("charts", []),
             "trainings": [run["charts"] for run in trainings],
         }
+        without_folders = FolderFilter(
+            [*(path for item in scored for path in _paths_of(item)), *map(str, runs), *map(os.path.realpath, runs)]
+        )
         page = templates.render(
             "report.html.j2",
+            finalize=without_folders,
             title=_title(runs, scored),
             version=vidgen.__version__,
             measured=measured and {**measured.values(), **visuals},
             trainings=trainings,
-            notes=[_without_folders(note, scored) for note in notes],
-            payload=payload,
+            notes=notes,
+            payload=without_folders(payload),
         )
         durable.write_text(out, page)
         return [*notes, *(note for run in trainings for note in run["notes"])]
 
 
-def _without_folders(text: str, scored: Sequence[ScoredVideo]) -> str:
-    """Name files without their folders, which tell of the user and the project to everyone who is sent the page."""
-    files = [item.provenance.path(role) for item in scored for role in ROLES]
-    files += [used.path for item in scored for used in item.provenance.weights.values()]
-    files += [item.provenance.segmenter.name for item in scored if item.provenance.segmenter]
-    files += [str(item.file) for item in scored if item.file]
-    folders = {Path(file.removeprefix("@")).parent for file in files if file}
-    for folder in sorted((paths.display(each) for each in folders if each.is_absolute() and each.name), key=len, reverse=True):
-        text = text.replace(folder + os.sep, "").replace(folder, "FOLDER")
-    return text
+def _paths_of(item: ScoredVideo) -> list[str]:
+    """List the files that some scores name, as they are stated and where they lie."""
+    provenance = item.provenance
+    files = [*map(provenance.path, ROLES), *(used.path for used in provenance.weights.values()), item.file and str(item.file)]
+    files += [provenance.segmenter and provenance.segmenter.name]
+    return [form for file in files if file for form in (file, os.path.realpath(file.removeprefix("@").replace("\0", "")))]
 
 
 def _title(runs: Sequence[Path], scored: Sequence[ScoredVideo]) -> str:
@@ -208,7 +209,7 @@ class _Measured:
             "ranking": self._ranking() if len(self.scored) > 1 and not self.differences else [],
             "rank_by": self.rank_by,
             "rank_about": METRICS[base_of(self.rank_by)].about if base_of(self.rank_by) in METRICS else "",
-            "differences": [_without_folders(text, self.scored) for text in self.differences],
+            "differences": self.differences,
             "rows": [self._row(key) for key in keys],
             "comparisons": [
                 {"first": item.name, "second": name, "entries": entries}
@@ -219,8 +220,7 @@ class _Measured:
         }
 
     def _provenance(self, item: ScoredVideo) -> list[tuple[str, str]]:
-        lines = _flat(item.provenance.model_dump() | {"scores read from": item.file and paths.display(item.file)})
-        return [(name, _without_folders(text, self.scored)) for name, text in lines]
+        return _flat(item.provenance.model_dump() | {"scores read from": item.file and paths.display(item.file)})
 
     def _card(self, item: ScoredVideo) -> dict[str, Any]:
         lines = answer(item.report) or ["Only scores were measured; faults were not looked for."]
@@ -521,13 +521,18 @@ def _training(key: str, run: Path, budget: float, max_height: int) -> dict[str, 
     notes = list(training.faults)
     if not training.charts:
         notes.append("no steps are recorded yet")
-    config = run / "config.yaml"
+    settings = None
+    if (run / "config.yaml").is_file():
+        try:
+            settings = config.to_yaml(settings_without_folders(config.read(run / "config.yaml").data))
+        except ConfigError:
+            notes.append("its configuration cannot be read")
     values: dict[str, Any] = {
         "key": key,
         "name": run.resolve().name,
         "num_steps": training.num_steps,
         "stages": [name for _, name in training.marks],
-        "config": config.read_text("utf-8", "replace") if config.is_file() else None,
+        "config": settings,
         "notes": notes,
         "reductions": [],
         "players": {},

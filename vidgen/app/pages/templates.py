@@ -4,6 +4,7 @@ import base64
 import functools
 import math
 import sys
+from collections.abc import Callable
 from typing import Any
 
 import jinja2
@@ -14,9 +15,10 @@ from vidgen.media import images
 JPEG_QUALITY = 88
 
 
-def render(template: str, **values: Any) -> str:
-    """Fill a template of this folder; all text is escaped."""
-    return _environment().get_template(template).render(**values)
+def render(template: str, *, finalize: Callable[[Any], Any] | None = None, **values: Any) -> str:
+    """Fill a template of this folder; all text is escaped. `finalize` gets each value that the template prints."""
+    environment = _environment() if finalize is None else _environment().overlay(finalize=finalize, cache_size=0)
+    return environment.get_template(template).render(**values)
 
 
 @functools.cache

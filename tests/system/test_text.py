@@ -16,7 +16,12 @@ def test_utf_8_is_never_taken_for_another_encoding(text: str) -> None:
     assert decode(text.encode()) == text
 
 
-@pytest.mark.parametrize(("name", "encoding"), [("пешеход", "cp1251"), ("ビデオ、道路", "shift_jis")])
+@pytest.mark.parametrize("name", ["pääväylä", "þjóðvegur", "œil – «été»", "ação", "é"])
+def test_windows_1252_is_read_however_many_accents_it_has(name: str) -> None:
+    assert decode(f"0,{name}\n".encode("cp1252")) == f"0,{name}\n"
+
+
+@pytest.mark.parametrize(("name", "encoding"), [("道路", "gbk"), ("пешеход", "cp1251"), ("ビデオ、道路", "shift_jis")])
 def test_another_code_page_is_refused_with_its_line(name: str, encoding: str) -> None:
     with pytest.raises(ValueError, match="line 2 holds a character that is not UTF-8"):
         decode(f"id,name\n0,{name}\n".encode(encoding))

@@ -1,7 +1,6 @@
 """Points that other programs found lie where they were found, whatever size of image, keys and names their files have."""
 
 import json
-import logging
 from pathlib import Path
 from typing import Any
 
@@ -65,12 +64,18 @@ def test_points_of_an_image_of_another_aspect_are_refused(tmp_path: Path) -> Non
         read_points(tmp_path / "a.json", size=SIZE)
 
 
-def test_points_outside_the_frames_are_mentioned(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
-    with caplog.at_level(logging.WARNING):
-        read_points(write(tmp_path / "a.json", people(BODY)), size=SIZE)
-        assert not caplog.records
-        read_points(write(tmp_path / "b.json", people(BODY * 3)), size=SIZE)
-    assert "of the points lie outside the frames, which are 160x120" in caplog.text
+@pytest.mark.parametrize("scale", [2, 4])
+def test_points_of_larger_frames_are_refused_unless_their_size_is_stated(tmp_path: Path, scale: int) -> None:
+    with pytest.raises(InputError, match="of the points lie outside the frames, which are 160x120"):
+        read_points(write(tmp_path / "a.json", people(BODY * scale)), size=SIZE)
+    stated = {**people(BODY * scale), "canvas_width": 160 * scale, "canvas_height": 120 * scale}
+    np.testing.assert_allclose(body(read_points(write(tmp_path / "b.json", stated), size=SIZE)[0]), BODY)
+
+
+def test_joints_that_are_guessed_beyond_the_edge_are_no_reason_to_refuse(tmp_path: Path) -> None:
+    points = np.column_stack([BODY * 2, np.where((SIZE[::-1] > BODY * 2).all(axis=1), 0.9, 0.2)])
+    path = write(tmp_path / "a.json", {"people": [{"pose_keypoints_2d": points.ravel().tolist()}]})
+    np.testing.assert_allclose(body(read_points(path, size=SIZE)[0]), BODY * 2)
 
 
 def test_a_person_with_unknown_keys_is_not_nobody(tmp_path: Path) -> None:

@@ -59,7 +59,7 @@ _COCO_OF_BODY = {
 _PARTS_OF_IMAGE = 2.0
 """Points of people this small are fractions of the image, not pixels."""
 _CLEARLY_NEGATIVE = -0.1
-_OUTSIDE, _MANY = 0.05, 0.1
+_OUTSIDE, _MANY, _SURE = 0.05, 0.1, 0.5
 _SAME_ASPECT = 1.02
 
 NUM_LANDMARKS = 68
@@ -134,13 +134,11 @@ def fitted(frames: Sequence[PointFrame], size: tuple[int, int]) -> list[PointFra
 
     Files hold pixels of these or of larger images whose size they state, or fractions of the image, 0..1 or -1..1.
 
-    Points outside the frames are logged.
-
     Args:
         size: (height, width) of the frames.
 
     Raises:
-        InputError: the points belong to images of another aspect.
+        InputError: the points belong to images of another aspect, or to larger ones of an unknown size.
     """
     places = _places(frames)
     if not len(places):
@@ -149,31 +147,28 @@ def fitted(frames: Sequence[PointFrame], size: tuple[int, int]) -> list[PointFra
     if min(size) > 2 * _PARTS_OF_IMAGE and np.abs(places).max() <= _PARTS_OF_IMAGE:
         is_signed = bool(places.min() < _CLEARLY_NEGATIVE)
         log.info("%s: its points are read as fractions of the image, %s", frames[0].name, "-1..1" if is_signed else "0..1")
-        result = [_moved(frame, extent / 2, 1.0, size) if is_signed else _moved(frame, extent, 0.0, size) for frame in frames]
-    else:
-        result = [_from_canvas(frame, size) for frame in frames]
-    places = _places(result)
-    outside = ((places < -_OUTSIDE * extent) | (places > (1 + _OUTSIDE) * extent)).any(1)
-    if outside.mean() > _MANY:
-        x, y = places[np.argmax(np.abs(places - extent / 2).max(1))].round().astype(int).tolist()
-        log.warning(
-            "%s: %.0f %% of the points lie outside the frames, which are %dx%d, as far as (%d, %d);"
-            " were they found in larger or uncropped images?",
-            frames[0].name,
-            100 * outside.mean(),
-            size[1],
-            size[0],
-            x,
-            y,
+        return [_moved(frame, extent / 2, 1.0, size) if is_signed else _moved(frame, extent, 0.0, size) for frame in frames]
+    _check_inside([frame for frame in frames if frame.canvas is None], size)
+    return [_from_canvas(frame, size) for frame in frames]
+
+
+def _check_inside(frames: Sequence[PointFrame], size: tuple[int, int]) -> None:
+    """Refuse the points of larger images. Detectors also guess joints beyond the edge, but with little confidence."""
+    places, extent = _places(frames, _SURE), np.array(size[::-1])
+    if len(places) and (share := (places > (1 + _OUTSIDE) * extent).any(1).mean()) > _MANY:
+        x, y = places.max(0).round().astype(int).tolist()
+        raise InputError(
+            f"{frames[0].name}: {share:.0%} of the points lie outside the frames, which are {size[1]}x{size[0]},"
+            f" as far as ({x}, {y})",
+            hint="give the frames that the points were found in, or add their canvas_width and canvas_height to OpenPose's files",
         )
-    return result
 
 
-def _places(frames: Sequence[PointFrame]) -> np.ndarray:
+def _places(frames: Sequence[PointFrame], min_confidence: float = 0) -> np.ndarray:
     """(x, y) of all points that were found, [N,2]."""
     parts = [getattr(person, part.name) for frame in frames for person in frame.people for part in fields(person)]
     every = np.concatenate([np.zeros((0, 3)), *parts])
-    places: np.ndarray = every[every[:, 2] > 0, :2]
+    places: np.ndarray = every[every[:, 2] > min_confidence, :2]
     return places
 
 

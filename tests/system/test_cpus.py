@@ -63,7 +63,7 @@ def test_the_memory_of_a_container_or_job_is_known(tmp_path, groups, files, expe
 def test_available_memory_is_within_the_limit_of_a_job(monkeypatch):
     assert 0 < available_megabytes() <= os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") >> 20
     monkeypatch.setattr(control_groups, "memory", lambda _: 300 << 20)
-    assert available_megabytes() == 300
+    assert available_megabytes() == control_groups.free_memory_bytes() >> 20 == 300
 
 
 def test_several_processes_share_what_may_be_used_unless_the_user_says_otherwise(monkeypatch: pytest.MonkeyPatch) -> None:

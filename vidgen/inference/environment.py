@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
-import psutil
 import torch
 
 from vidgen.errors import DISTRIBUTION, VidgenError, install_hint
@@ -21,7 +20,7 @@ from vidgen.media.frames import open_sink, open_source
 from vidgen.media.sinks import STILL_SUFFIXES
 from vidgen.models.kernels import choice as kernels
 from vidgen.models.runtime import bf16_is_fast
-from vidgen.system import cpus, file_types
+from vidgen.system import control_groups, cpus, file_types
 
 PACKAGES = (
     *(DISTRIBUTION, "torch", "torchvision", "kornia", "av", "opencv-python-headless", "numpy", "pillow", "safetensors"),
@@ -42,7 +41,7 @@ def describe(folder: Path) -> dict[str, Any]:
         "formats": _formats(folder),
         "extras": _extras(),
         "memory_and_disk": {
-            "memory_free_gib": round(psutil.virtual_memory().available / 2**30, 1),
+            "memory_free_gib": round(control_groups.free_memory_bytes() / 2**30, 1),
             "disk_free_gib": _free_disk_gib(folder),
         },
     }
@@ -59,7 +58,7 @@ def _cpu() -> dict[str, Any]:
     known = torch.cpu.get_capabilities()
     return {
         "name": known.get("cpu_name") or platform.processor(),
-        "cores": cpus.visible(),
+        "cores": cpus.available(),
         "threads_of_torch": torch.get_num_threads(),
         "features": [name for name in _CPU_FEATURES if known.get(name)],
         "fast_bf16": bf16_is_fast(torch.device("cpu")),

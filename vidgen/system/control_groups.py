@@ -29,6 +29,13 @@ def memory(groups: str, root: Path = ROOT) -> float:
     return min((amounts[0] for amounts in limits), default=math.inf)
 
 
+def free_memory_bytes() -> int:
+    """The memory that this process may still take: what the machine has free, within the limit of its groups."""
+    import psutil
+
+    return int(min(psutil.virtual_memory().available, memory(own())))
+
+
 def text_of(path: Path) -> str:
     """A file of the kernel; empty if there is none."""
     try:

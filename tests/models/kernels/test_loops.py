@@ -123,10 +123,13 @@ def test_an_installation_that_cannot_be_written_to_uses_the_cache_of_the_user_or
     assert start(XDG_CACHE_HOME=str(tmp_path / "__pycache__")) == ("3 compiled", True)
 
 
-def test_a_damaged_cache_is_reported_and_not_used(start, tmp_path):
+@pytest.mark.parametrize(("suffix", "start_byte", "stop_byte"), [("nbc", 512, 1536), ("nbi", 64, 128)])
+def test_a_damaged_cache_is_written_again(start, tmp_path, suffix, start_byte, stop_byte):
     start()
-    next(tmp_path.glob("__pycache__/*.nbc")).write_bytes(b"")
-    assert start() == ("3 compiled", True)
+    file = next(tmp_path.glob(f"__pycache__/*.{suffix}"))
+    content = file.read_bytes()
+    file.write_bytes(content[:start_byte] + bytes(stop_byte - start_byte) + content[stop_byte:])
+    assert [start(), start()] == [("3 compiled", False), ("3 loaded", False)]
 
 
 def test_other_models_than_street_hd_do_not_import_numba(plain_street):

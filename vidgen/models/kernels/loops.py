@@ -6,14 +6,17 @@ import logging
 import threading
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from pathlib import Path
 from types import FunctionType, ModuleType
-from typing import Any
+from typing import Any, cast
 
 import numpy as np
 import torch
 from torch import Tensor
 
 from vidgen.models.kernels.formulas import FOR_NUMBERS
+from vidgen.system import durable
 
 log = logging.getLogger(__name__)
 
@@ -71,13 +74,34 @@ def _compiled(function: Callable[..., None], arguments: tuple[Any, ...]) -> Call
 
     # Numba only notices changes in a kernel's own file. The name of its cache therefore covers all that the kernel uses.
     facts = repr([_OPTIONS, signature, *_layouts(arguments), *_ingredients(function)])
-    narrow.__qualname__ += "_" + hashlib.sha256(facts.encode()).hexdigest()[:16]
+    name = hashlib.sha256(facts.encode()).hexdigest()[:16]
+    narrow.__qualname__ += f"_{name}"
     try:
-        compiled: Callable[..., None] = numba.njit([signature], nogil=True, cache=True, **_OPTIONS)(narrow)
-    except Exception as error:  # a cache without a folder, on a full disk or with a damaged file; other errors come again
+        compiled = numba.njit(nogil=True, cache=True, **_OPTIONS)(narrow)
+        with _checked_cache(Path(compiled.stats.cache_path), name):
+            compiled.compile(signature)
+        compiled.disable_compile()
+    except Exception as error:  # a cache without a folder, or on a full disk; other errors come again
         compiled = numba.njit([signature], nogil=True, **_OPTIONS)(narrow)
         log.warning("compiled code cannot be kept, so each start is slow (%s); set NUMBA_CACHE_DIR to an empty folder", error)
-    return compiled
+    return cast("Callable[..., None]", compiled)
+
+
+@contextmanager
+def _checked_cache(folder: Path, name: str) -> Iterator[None]:
+    """Delete the cached files of a kernel unless they are as they were written. Numba would run damaged machine code."""
+
+    def checksum() -> bytes:
+        return hashlib.sha256(b"".join(file.read_bytes() for file in sorted(folder.glob(pattern)))).digest()
+
+    pattern, record = f"*_{name}-*.nb[ic]", folder / f"{name}.sha256"
+    recorded = record.read_bytes() if record.is_file() else None
+    if checksum() != recorded:
+        for file in folder.glob(pattern):
+            file.unlink(missing_ok=True)
+    yield
+    if checksum() != recorded:
+        durable.write_bytes(record, checksum())
 
 
 def _register(function: Callable[..., Any]) -> None:

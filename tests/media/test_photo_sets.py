@@ -12,7 +12,7 @@ import pytest
 import yaml
 from PIL import Image
 
-from vidgen.errors import OutputExistsError
+from vidgen.errors import InputError, OutputExistsError
 from vidgen.media.photo_sets.copying import carry_annotations
 from vidgen.media.photo_sets.files import DataSet
 from vidgen.media.photo_sets.roles import find_roles
@@ -235,12 +235,10 @@ def test_labelme_reads_the_new_photo_and_a_file_without_one_is_left_out(caplog):
 @pytest.mark.parametrize(
     ("name", "text", "warning"),
     [
-        ("data.yaml", "train: images/train\nval: ../other", "leads to photos outside the data set"),
-        ("train.txt", "HERE/other/a.jpg", "leads to photos outside the data set"),
+        ("notes.json", '{"made_from": "HERE/other/a.jpg"}', "leads to photos outside the data set"),
         ("train.txt", "/gone/test/a.jpg", "does not have (/gone/test/a.jpg)"),
         ("data.yaml", "train: images/train\ntest: images/test", "does not have (images/test)"),
         ("coco.json", '{"file_name": "set/images/val/a.jpg"', "cannot be parsed"),
-        ("boxes.pbtxt", "input: 'HERE/set/images'", "still holds the path of the original"),
     ],
 )
 def test_a_file_that_does_not_lead_into_the_copy_is_named(name, text, warning, caplog):
@@ -251,6 +249,21 @@ def test_a_file_that_does_not_lead_into_the_copy_is_named(name, text, warning, c
     (message,) = caplog.messages
     assert message.startswith(str(Path("out", name)))
     assert warning in message
+
+
+@pytest.mark.parametrize(("name", "text"), [("data.yaml", "train: images/train\nval: ../other"), ("train.txt", "HERE/other/a.jpg")])
+def test_a_list_of_photos_that_would_stay_clear_is_refused(name, text):
+    Path("other").mkdir()
+    IMAGES["gray"].save("other/a.jpg")
+    write(PHOTOS | {name: text})
+    with pytest.raises(InputError, match="lists photos outside the data set"):
+        find_roles(DataSet(Path("set")))
+
+
+@pytest.mark.parametrize(("name", "text"), [("boxes.pbtxt", "input: 'HERE/set/images'"), ("cut.json", '{"root": "HERE/set"')])
+def test_the_path_of_the_original_is_changed_in_a_file_that_is_not_understood(name, text):
+    copy({name: text})
+    assert copied(name) == text.replace("/set", "/out")
 
 
 def test_files_that_may_hold_the_original_pixels_are_left_out(caplog):

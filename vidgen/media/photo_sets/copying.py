@@ -2,6 +2,7 @@
 
 import logging
 import os
+import re
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -77,18 +78,25 @@ class _Copy:
                 file = formats.AnnotationFile(self._data_set, name, self._place)
         except formats.UnparsableError as error:
             self._problems["cannot be parsed, so any paths in it may lead to the original photos"][name] = str(error)
-        if file is None:
-            self._write(name, formats.read_bytes(self._data_set, name))
-            self.carried.num_copied += 1
-            return
-        if file.embeds_photo:
+        if file is not None and file.embeds_photo:
             self._problems["is left out, because it embeds an original photo"][name] = ""
             self.carried.num_left_out += 1
             return
-        self._write(name, file.content)
-        self.carried.num_rewritten += file.is_changed
-        self.carried.num_copied += not file.is_changed
-        self._check(name, file)
+        content = formats.read_bytes(self._data_set, name) if file is None else file.content
+        is_text = name.suffix.lower() in formats.SUFFIXES and name.suffix.lower() != ".md"
+        moved = self._moved(content) if is_text else content
+        self._write(name, moved)
+        is_changed = moved != content or (file is not None and file.is_changed)
+        self.carried.num_rewritten += is_changed
+        self.carried.num_copied += not is_changed
+        if file is not None:
+            self._check(name, file)
+
+    def _moved(self, content: bytes) -> bytes:
+        """Put the place of the copy wherever a text still holds that of the original, also in a format that is not understood."""
+        original, place = os.fsencode(Path(os.path.abspath(self._data_set.root)).as_posix()), os.fsencode(self._place)
+        either = b"|".join(map(re.escape, sorted((original, place), key=len, reverse=True)))  # one may lie within the other
+        return re.sub(rb"""(?<![\w.-])(?:%s)(?=[/"'\r\n]|$)""" % either, lambda _: place, content)
 
     def _check(self, name: Name, file: formats.AnnotationFile) -> None:
         for reference in file.references:
@@ -98,9 +106,6 @@ class _Copy:
                 self._problems["leads to photos outside the data set, which are not changed"].setdefault(name, reference.text)
             else:
                 self._first_mentions.setdefault(reference.target.name, name)
-        original = f"{Path(os.path.abspath(self._data_set.root)).as_posix()}/"
-        if name.suffix.lower() != ".md" and os.fsencode(original) in file.content.replace(os.fsencode(self._place + "/"), b""):
-            self._problems["still holds the path of the original data set"][name] = ""
 
     def _write(self, name: Name, content: bytes) -> None:
         source, target = self._data_set.root / name, self._out / name

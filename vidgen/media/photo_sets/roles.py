@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from vidgen.errors import InputError
+from vidgen.media import paths
 from vidgen.media.photo_sets import formats
 from vidgen.media.photo_sets.files import DataSet, Name, is_image
 from vidgen.media.photo_sets.looks import Look, look_of
@@ -93,9 +94,16 @@ class _Evidence:
             return
         for reference in references:
             target, keys = reference.target, reference.keys
+            is_listed = keys in ((formats.LISTED,), (formats.SPLIT,))
+            if is_listed and target is not None and target.name is None:
+                raise InputError(
+                    f"{paths.display(data_set.root / source)}: lists photos outside the data set, which would stay as they are"
+                    f" ({paths.display(reference.text)})",
+                    hint="give a folder that contains those too, or take them out of that file",
+                )
             if target is None or target.name is None or target.is_ambiguous or not keys:
                 continue
-            if keys == (formats.LISTED,) or keys == (formats.SPLIT,):
+            if is_listed:
                 self._listed.add(target.name)
             elif is_image(target.name):
                 role = "photo" if keys[-2:] in _KEYS_OF_PHOTOS else _role_of_words(keys[-1], is_lossless=True)

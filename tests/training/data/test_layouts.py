@@ -349,3 +349,15 @@ def test_the_command_prints_the_settings_to_train_with(tmp_path: Path, capsys: p
     assert cli.main(["data", "import", "cityscapes", str(source), "-o", str(tmp_path / "ours")]) == 0
     shown = capsys.readouterr().out
     assert f"data.root={tmp_path / 'ours/train'}, data.pairs=stills, data.condition.labels.table=labels.json" in shown
+
+
+def test_a_data_set_may_lose_an_odd_pair_but_not_a_large_share(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    source = _cityscapes(tmp_path / "downloads", ("labelIds",))
+    data = DataSettings.model_validate({"root": source, "layout": "cityscapes", "condition": {"labels": {"table": "cityscapes"}}})
+    photos = sorted(source.glob("leftImg8bit/train/*/*.png"))
+    write_png(photos[0], _photo().transpose(1, 0, 2).copy())
+    assert len(find_sequences(data)) == 2
+    assert "1 of 3 pairs are left out" in caplog.text
+    write_png(photos[1], _photo().transpose(1, 0, 2).copy())
+    with pytest.raises(InputError, match="aachen_000000"):
+        find_sequences(data)

@@ -96,6 +96,18 @@ def test_one_wrong_clip_in_four_is_a_fault(share, monkeypatch):
     assert "in/2 and out/2, from frame 0 on" in doubt.text
 
 
+@pytest.mark.mostly_long
+@pytest.mark.parametrize("wrong", [2, 0, None])
+def test_a_wrong_clip_is_found_although_all_clips_share_a_grid(wrong):
+    def scene(seed):
+        coarse = np.random.default_rng(seed).integers(30, 226, (12, 18, 3), np.uint8)
+        wide = cv2.resize(coarse, None, fx=8, fy=8, interpolation=cv2.INTER_CUBIC)
+        return np.stack([wide[:, index : index + 128] for index in range(12)])
+
+    found = reports([clip(scene(index), scene(9 if index == wrong else index) // 2, str(index)) for index in range(4)])
+    assert [f"do not match: in/{wrong} and out/{wrong}" in text for text in found] == [True] * (wrong is not None)
+
+
 def test_a_mostly_blank_clip_is_doubted_only_if_the_other_clips_share_edges(caplog):
     scenes = [panning(3, seed=seed) for seed in range(4)]
     inputs = [*map(gray, scenes[:3]), poses(3)]

@@ -46,6 +46,9 @@ from vidgen.training.data.sizes import upscale_between
 
 log = logging.getLogger(__name__)
 
+MOST_LEFT_OUT = 0.05
+"""Up to this share, faulty pairs are accidents, such as a flash or a slate, and are left out. More mean a mix-up."""
+
 _NUM_COMPARED = 50
 _FOLDER_KEYS = {
     "target": "data.target",
@@ -214,8 +217,10 @@ def _match_by_name(settings: DataSettings, roles: Listed[FileInput], found: Mapp
         except VidgenError as error:
             faults.append(error)
             unusable.add(name)
-    if settings.layout is not None and settings.sequences is None and sequences and faults:  # BDD100K has rotated images
-        log.warning("%d of %d pairs are left out, such as %s", len(faults), len(names), faults[0])
+    num_pairs = len(sequences) + len(unusable)
+    are_accidents = len(unusable) <= max(1, MOST_LEFT_OUT * num_pairs)  # BDD100K has a few rotated images
+    if settings.layout is not None and settings.sequences is None and sequences and faults and are_accidents:
+        log.warning("%d of %d pairs are left out, such as %s", len(unusable), num_pairs, faults[0])
         faults = []
     _mention_offsets(sequences)
     _mention_crops(sequences)

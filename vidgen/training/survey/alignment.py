@@ -80,7 +80,13 @@ def input_of(clip: Clip) -> FrameSource:
 
 
 def find_misalignment(
-    clip: Clip, *, num_windows: int | None, num_registered: int, needs_common_edges: bool, step: Callable[[], None]
+    clip: Clip,
+    *,
+    num_windows: int | None,
+    num_registered: int,
+    needs_common_edges: bool,
+    least_fit: float,
+    step: Callable[[], None],
 ) -> Misalignment | None:
     """Compare the two sides of a clip.
 
@@ -88,12 +94,13 @@ def find_misalignment(
         num_windows: how many places to compare at first; None compares every pair.
         num_registered: how many pairs to test for a shift or zoom.
         needs_common_edges: whether a mostly blank clip must fit its partner too. Otherwise it may be a drawing or a matte.
+        least_fit: what a clip must reach if none of its pairs fits strongly.
         step: called for each pair that is compared.
 
     Raises:
         InputError: a frame cannot be read.
     """
-    in_time = first_fault_in_time(clip, num_windows, lambda fits: _first_fault(clip, fits, needs_common_edges), step)
+    in_time = first_fault_in_time(clip, num_windows, lambda fits: _first_fault(clip, fits, needs_common_edges, least_fit), step)
     in_space = _first_displacement(clip, num_registered)
     if in_time is None:
         return in_space and _examined(clip, in_space)
@@ -161,7 +168,7 @@ def _fits_of(clip: Clip, frames: range, reach: int) -> Iterator[Fits]:
         yield Fits(by_offset, is_mostly_blank(frame.pixels) or partner is None or partner[1])
 
 
-def _first_fault(clip: Clip, fits: dict[int, Fits], needs_common_edges: bool) -> Misalignment | None:
+def _first_fault(clip: Clip, fits: dict[int, Fits], needs_common_edges: bool, least_fit: float) -> Misalignment | None:
     """Return the first stretch of the compared frames that have an offset, or no partner."""
     frames, table = list(fits), np.stack([found.by_offset for found in fits.values()])
     offsets = best_offsets(table)
@@ -171,7 +178,7 @@ def _first_fault(clip: Clip, fits: dict[int, Fits], needs_common_edges: bool) ->
     if needs_common_edges and not is_telling.any() and np.nanmedian(on_path) < LEAST_FIT:
         return Misalignment(frames[0], None)
     if is_telling.any() and on_path[is_telling].max() < STRONG_FIT:
-        if not _is_related(clip, on_path[is_telling]):
+        if not _is_related(clip, on_path[is_telling], least_fit):
             return Misalignment(frames[0], None)
         is_unmatched[:] = False
     is_faulty = (offsets != 0) | is_unmatched
@@ -183,9 +190,9 @@ def _first_fault(clip: Clip, fits: dict[int, Fits], needs_common_edges: bool) ->
     return Misalignment(frames[start], last, int(offsets[start]))
 
 
-def _is_related(clip: Clip, fits: np.ndarray) -> bool:
+def _is_related(clip: Clip, fits: np.ndarray, least_fit: float) -> bool:
     """Whether a clip whose frames all fit weakly has more in common with its target than chance or an overlay gives."""
-    if np.median(fits) < LEAST_FIT:
+    if np.median(fits) < least_fit:
         return False
     return clip.num_frames == 1 or show_same_scene([(input_of(clip), clip.target)]) is not False
 

@@ -20,6 +20,7 @@ from vidgen.media.labels import LabelTable
 from vidgen.media.sampling import spread_over
 from vidgen.system import progress
 from vidgen.training.data.deep_pairs import in_working_space
+from vidgen.training.data.sequences import MOST_LEFT_OUT
 from vidgen.training.data.sequences import Sequence as Clip
 from vidgen.training.data.settings import AlignedPart, DataSettings
 from vidgen.training.survey.alignment import LEAST_MOVE_PIXELS, STRONG_FIT, WINDOW_FRAMES, Misalignment, find_misalignment, input_of
@@ -39,8 +40,8 @@ _WINDOW_COST, _MOST_WINDOWS = 2 * WINDOW_FRAMES, 16
 _REGISTERED_IN_CLIP, _MOST_REGISTERED = 5, 100
 _MOST_DESCRIBED = 5
 """So many findings are reported. After so many faults, the check ends."""
-_MOST_LEFT_OUT = 0.05
-"""Up to this share, unrelated pairs are accidents, such as a flash or a slate, and are left out. More mean a mix-up."""
+_ABOVE_CHANCE = 1.5
+"""A clip must fit its target so much better than clips fit the targets of others, with which they may share a grid or a frame."""
 _MOST_MISFIT_STILLS = 0.2
 """A single label map says little, so only more than this share of unrelated ones mean a mix-up. Fewer are kept."""
 _MOST_LABELED_CLIPS = 24
@@ -111,7 +112,8 @@ def check_pairs(clips: Sequence[Clip], *, is_thorough: bool = False, may_differ:
     usual_fit = float(np.median(list(itertools.starmap(_fit, pairs))))
     are_filmed = all(map(is_shaded, itertools.chain(*pairs)))  # a night or a sky may be blank, but is no drawing
     is_lenient = may_differ and usual_fit < STRONG_FIT and not (are_filmed and usual_fit < LEAST_FIT)
-    find = functools.partial(find_misalignment, needs_common_edges=usual_fit >= STRONG_FIT or are_filmed)
+    least_fit = _least_fit(clips, usual_fit)
+    find = functools.partial(find_misalignment, needs_common_edges=usual_fit >= STRONG_FIT or are_filmed, least_fit=least_fit)
     search = functools.partial(_findings, clips, find, is_lenient=is_lenient)
     findings, faulty = search(is_thorough=is_thorough)
     are_sampled_stills = not is_thorough and sum(clip.num_frames for clip in clips) == len(clips) > _MOST_REGISTERED
@@ -140,7 +142,7 @@ def check_label_maps(clips: Sequence[Clip], table: LabelTable | LabelReader, *, 
     if not clips:
         return PairCheck((), {})
     are_stills = all(clip.num_frames == 1 for clip in clips)
-    most_unrelated = _MOST_MISFIT_STILLS if are_stills else _MOST_LEFT_OUT
+    most_unrelated = _MOST_MISFIT_STILLS if are_stills else MOST_LEFT_OUT
 
     def search(chosen: Sequence[Clip]) -> tuple[list[_Finding], list[_Finding]]:
         found, faulty = _findings(
@@ -190,6 +192,16 @@ def _fit(given: np.ndarray, target: np.ndarray) -> float:
     return float(signature(given) @ signature(target))
 
 
+def _least_fit(clips: Sequence[Clip], usual_fit: float) -> float:
+    """The fit below which a whole clip is unrelated, from the same moment of several clips. Takes of one scene tell nothing."""
+    chosen = spread_over(clips, _NUM_SAMPLES)
+    index = min(clip.num_frames for clip in chosen) // 2
+    signatures = [tuple(map(signature, _pair(clip, index))) for clip in chosen]
+    crossed = [given @ target for (given, _), (_, target) in itertools.permutations(signatures, 2) if given.shape == target.shape]
+    chance = float(np.median(crossed or [0]))
+    return max(LEAST_FIT, min(_ABOVE_CHANCE * chance, usual_fit / 2)) if chance < STRONG_FIT else LEAST_FIT
+
+
 def _is_unchanged(clip: Clip) -> bool:
     """Compare all bits, since a change may lie above white, or between the levels of 8 bits."""
     (deep,), _ = in_working_space([clip])
@@ -222,7 +234,7 @@ def _findings(
     is_thorough: bool,
     is_lenient: bool = False,
     are_labels: bool = False,
-    most_unrelated: float = _MOST_LEFT_OUT,
+    most_unrelated: float = MOST_LEFT_OUT,
 ) -> tuple[list[_Finding], list[_Finding]]:
     """Return the misaligned clips, and those of them that are faults. Sampling limits the time, unless it is to be thorough."""
     num_pairs = sum(clip.num_frames for clip in clips)

@@ -353,7 +353,8 @@ def test_the_command_prints_the_settings_to_train_with(tmp_path: Path, capsys: p
 
 def test_a_data_set_may_lose_an_odd_pair_but_not_a_large_share(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     source = _cityscapes(tmp_path / "downloads", ("labelIds",))
-    data = DataSettings.model_validate({"root": source, "layout": "cityscapes", "condition": {"labels": {"table": "cityscapes"}}})
+    condition = {"labels": {"table": "cityscapes"}}
+    data = DataSettings.model_validate({"root": source, "layout": "cityscapes", "pairs": "stills", "condition": condition})
     photos = sorted(source.glob("leftImg8bit/train/*/*.png"))
     write_png(photos[0], _photo().transpose(1, 0, 2).copy())
     assert len(find_sequences(data)) == 2

@@ -4,7 +4,9 @@ A message states the location (file and key), the value found, and the expected 
 """
 
 import os
+import re
 import shlex
+import sys
 import unicodedata
 
 from flow.errors import FlowError
@@ -54,8 +56,19 @@ def _says_no_memory(error: BaseException | None) -> bool:
 
 
 def install_hint(extra: str) -> str:
-    """The command that installs an optional extra of vidgen, such as "track"; see pyproject.toml."""
-    return f"pip install {shlex.quote(f'{DISTRIBUTION}[{extra}]')}"
+    """The command that adds the libraries of an optional extra, such as "track", to this environment; see pyproject.toml.
+
+    It does not name vidgen, which no registry has. An environment that uv has made has no pip.
+    """
+    from importlib import metadata
+
+    try:
+        installed = metadata.distribution(DISTRIBUTION)
+    except metadata.PackageNotFoundError:  # run from a source tree
+        return f"pip install '.[{extra}]'"
+    libraries = re.findall(rf"(?m)^(.+?) *; extra == .{extra}.$", "\n".join(installed.requires or ()))
+    is_of_uv = (installed.read_text("INSTALLER") or "").strip() == "uv"
+    return shlex.join([*(["uv", "pip", "install", "--python", sys.executable] if is_of_uv else ["pip", "install"]), *libraries])
 
 
 class VidgenError(Exception):

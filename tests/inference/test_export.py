@@ -16,7 +16,7 @@ import torch
 
 from tests.exporting import CASES, NUM_LABELS, write_model
 from vidgen.app.commands.export import export
-from vidgen.errors import CheckpointError, ConfigError, MissingExtraError, OutputExistsError
+from vidgen.errors import CheckpointError, ConfigError, MissingExtraError, OutputExistsError, install_hint
 from vidgen.inference.backends import choice
 from vidgen.inference.backends.graphs import GraphBackend, engine_version
 from vidgen.inference.backends.pytorch import TorchBackend
@@ -255,7 +255,7 @@ def test_a_library_that_is_missing_comes_with_its_install_line(
     monkeypatch.setattr("importlib.util.find_spec", lambda name: None if name == "onnxscript" else object())
     with pytest.raises(MissingExtraError, match="exporting needs onnxscript") as raised:
         export(compact[0], tmp_path / "model.onnx")
-    assert raised.value.hint == "pip install 'vidgen-toolkit[export]'"
+    assert raised.value.hint == install_hint("export")
 
 
 def test_a_program_of_torch_gives_the_same_frame(compact: tuple[Path, Path], tmp_path: Path) -> None:
@@ -387,7 +387,7 @@ def test_a_backend_that_is_missing_comes_with_its_install_line(
     weights = write_model(tmp_path / "model.safetensors", *CASES["pix2pix, ResNet"])
     with pytest.raises(MissingExtraError, match="is not installed") as raised:
         Model.load(weights, backend=engine)
-    assert raised.value.hint == f"pip install 'vidgen-toolkit[{extra}]'"
+    assert raised.value.hint == install_hint(extra)
 
 
 def test_graphs_run_on_the_processor_alone(tmp_path: Path) -> None:

@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -178,7 +179,6 @@ def test_every_line_that_installs_an_extra_names_our_own_package() -> None:
             named += re.findall(r"pip install [^\n`]*?([\w-]+)\[([\w,-]+)\]", path.read_text(encoding="utf-8"))
     assert {package for package, _ in named} <= {errors.DISTRIBUTION}
     assert {extra for _, text in named for extra in text.split(",")} <= set(extras)
-    assert errors.install_hint("track") == "pip install 'vidgen-toolkit[track]'"
     used = re.findall(r'install_hint\("(\w+)"\)', "".join(path.read_text() for path in (REPOSITORY / "vidgen").rglob("*.py")))
     assert used
     assert set(used) <= set(extras)
@@ -214,3 +214,18 @@ def test_a_checkout_on_windows_changes_no_line_ending() -> None:
     line = ["git", "check-attr", "-z", "--stdin", "text"]
     said = subprocess.check_output(line, input="\0".join(tracked()), cwd=REPOSITORY, text=True)
     assert set(said.split("\0")[2::3]) == {"unset"}
+
+
+@pytest.mark.parametrize(
+    ("installer", "start"), [("pip", "pip install"), ("uv", f"uv pip install --python {shlex.quote(sys.executable)}")]
+)
+def test_the_hint_for_an_extra_installs_its_libraries_where_vidgen_is(
+    installer: str, start: str, tmp_path: Path, monkeypatch
+) -> None:
+    about = tmp_path / "vidgen_toolkit-1.dist-info"
+    about.mkdir()
+    required = ["torch>=2", 'onnx>=1; extra == "export"', 'ray<3,>=2; extra == "cluster"', 'onnxscript; extra == "export"']
+    (about / "METADATA").write_text("".join(f"Requires-Dist: {line}\n" for line in required))
+    (about / "INSTALLER").write_text(f"{installer}\n")
+    monkeypatch.syspath_prepend(tmp_path)
+    assert errors.install_hint("export") == f"{start} 'onnx>=1' onnxscript"

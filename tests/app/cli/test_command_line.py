@@ -86,6 +86,15 @@ def test_help_is_whole_and_gives_an_example(words: tuple[str, ...], capsys: pyte
     assert err == ""
 
 
+def test_an_example_without_its_inputs_points_to_the_demo(capsys: pytest.CaptureFixture[str], tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    for line in ("translate street-hd demo/segmentation.mkv", "animate demo/lake.jpg", "report demo/flicker.mp4 -o a.html"):
+        assert cli.main(line.split()) == 2
+        assert capsys.readouterr().err.endswith("first: vidgen demo\n")
+    assert cli.main(["animate", "photos/lake.jpg"]) == 2
+    assert "vidgen demo" not in capsys.readouterr().err
+
+
 def test_commands_are_listed_in_the_order_of_the_work(capsys: pytest.CaptureFixture[str]) -> None:
     cli.main(["--help"])
     out = capsys.readouterr().out

@@ -19,7 +19,7 @@ import click
 
 import vidgen
 from flow.errors import FlowError
-from vidgen.app.cli.help import option_headings, suggest_line
+from vidgen.app.cli.help import UNLISTED_OPTIONS, option_headings, suggest_line
 from vidgen.app.cli.libraries import opencv_fault
 from vidgen.app.cli.originals import equivalents
 from vidgen.app.cli.screen import Log, Screen, global_options
@@ -86,6 +86,9 @@ def _load(words: tuple[str, ...], row: Row | Table) -> click.Command:
     command = command_for(name, task, run, ACTIVITIES.get(" ".join(words)))
     if headings := option_headings(" ".join(words)):
         command.group_options(headings)
+    for option in command.params:
+        if isinstance(option, click.Option) and option.name in UNLISTED_OPTIONS.get(name, ()):
+            option.hidden = True
     return command
 
 
@@ -153,12 +156,12 @@ cli = Group(
     HEADINGS,
     context_settings={"help_option_names": ["-h", "--help"], "auto_envvar_prefix": "VIDGEN", "max_content_width": 110},
     params=global_options(hidden=False),
-    help="Turn label maps into streets, make loops of photos and clips, and measure and edit videos, without a GPU.\n\n"
-    "street-hd makes streets, in any weather and with ground truth. The slower street also takes footage and depth maps.\n\n"
-    "vidgen also trains and runs vid2vid, pix2pixHD and SinGAN. 'vidgen COMMAND -h' shows a command's usual options, and --help"
-    " all of them. Each can also be set in the environment: VIDGEN_TRANSLATE_DEVICE=cpu.",
+    help="Turn a video of flat colors, one for each kind of thing (label maps), into a street. Animate a photo. Measure how steady"
+    " a video is. All of it runs on your own machine, without a GPU.\n\n"
+    "vidgen also edits clips, and trains vid2vid, pix2pixHD and SinGAN. 'vidgen COMMAND -h' shows a command's usual options, and"
+    " --help all of them. Each can also be set in the environment: VIDGEN_TRANSLATE_DEVICE=cpu.",
     epilog="\b\nExamples:\n  vidgen demo\n  vidgen translate street-hd demo/segmentation.mkv -o street.mp4\n"
-    "  vidgen animate demo/lake.jpg --loop -o loop.mp4\n  vidgen evaluate demo/flicker.mp4",
+    "  vidgen animate demo/lake.jpg --loop -o loop.mp4\n  vidgen report demo/flicker.mp4 -o report.html",
 )
 click.version_option(vidgen.__version__, message="%(prog)s %(version)s")(cli)
 
@@ -221,7 +224,7 @@ def _run(arguments: list[str], screen: Screen) -> int:
             screen.show_error(str(fault), hint=fault.hint)
             return getattr(error, "exit_code", 1)
         if isinstance(error, VidgenError | FlowError):
-            hint = _hint_for(error)
+            hint = _hint_for(error, arguments)
             screen.show_error(str(error), hint=hint, word="stopped" if isinstance(error, Terminated | Unfinished) else "error")
             return error.exit_code
         place = traceback.extract_tb(error.__traceback__)[-1]
@@ -233,13 +236,17 @@ def _run(arguments: list[str], screen: Screen) -> int:
 
 # Hints with flags belong here, since the library does not know the command line.
 _MEMORY_HINT = "close other programs, raise the memory limit, or use smaller images, smaller batches or fewer --workers"
+_DEMO_FOLDER = "demo/"
 
 
-def _hint_for(error: VidgenError | FlowError) -> str | None:
+def _hint_for(error: VidgenError | FlowError, arguments: Sequence[str]) -> str | None:
     if isinstance(error, OutputExistsError):
         return "add --overwrite to replace it, or give this output another name"
     if isinstance(error, DamagedVideoError) and error.hint is None:
         return "with --allow-truncated, animate, deflicker, edit, evaluate, keyframes and translate use the readable frames"
+    is_for_demo = any(word.startswith(_DEMO_FOLDER) for word in arguments) and not os.path.exists(_DEMO_FOLDER)
+    if is_for_demo and _DEMO_FOLDER in str(error):
+        return "make the inputs of the examples first: vidgen demo"
     return error.hint
 
 

@@ -10,9 +10,9 @@ _GROUPS: Mapping[str, Mapping[str, str]] = {
         "Further inputs of a model": "depth depth_encoding first_frame input class unedited invert styles style reference",
     },
     "animate": {
-        USUAL_HEADING: "out loop like num_frames camera strength arrow find aspect seed open overwrite",
+        USUAL_HEADING: "out loop like num_frames camera motion arrow find aspect seed open overwrite",
         "What moves in a photo": "weather only depth click mask freeze save_mask direction flow",
-        "Methods and training": "method vary start_scale alpha beta motion score time_limit run max_size dry_run",
+        "Methods and training": "method vary start_scale alpha beta score time_limit run max_size dry_run",
     },
     "evaluate": {
         USUAL_HEADING: "open table consistency rank_by source target csv paper fail_if fail_on_findings out overwrite",
@@ -35,6 +35,8 @@ _GROUPS: Mapping[str, Mapping[str, str]] = {
     "live": {USUAL_HEADING: "source out to apply label_encoding port time_limit overwrite"},
 }
 """For the commands with many options. The others show all of theirs in one list."""
+UNLISTED_OPTIONS = {"animate": ("strength",)}
+"""Stored batches and studio projects hold these, but another option does the same."""
 _SHARED_GROUPS = {"Speed and hardware": "device precision threads backend compile"}
 
 _SUGGESTIONS = {

@@ -40,6 +40,7 @@ HEADINGS: Mapping[str, Mapping[str, Row | Table]] = {
         "translate": Row("translate:Translate", "Make a street of label maps, or run a model of your own."),
         "animate": Row("animate:Animate", "Animate a still image, loop a clip, or learn one (SinGAN)."),
         "evaluate": Row("evaluate:Evaluate", "Check whether a video is steady, and measure its quality."),
+        "report": Row("report:Report", "Put scores, findings and training curves on one page."),
         "studio": Row("studio:Studio", "Make streets, animate photos, check and edit clips in the browser."),
     },
     "Edit a clip": {
@@ -57,7 +58,6 @@ HEADINGS: Mapping[str, Mapping[str, Row | Table]] = {
     },
     "Compare and measure": {
         "compare": Row("compare:Compare", "Play videos side by side, to judge them by eye."),
-        "report": Row("report:Report", "Put scores, findings and training curves on one page."),
         "class-scores": Row("evaluate:ClassScores", "Count the generated images that a classifier recognizes."),
         "study": Table(
             "Run perceptual studies with people.",

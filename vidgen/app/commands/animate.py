@@ -133,7 +133,7 @@ class Animate(Shaped, OneImage, Consent, ClipTask):
     flow: Annotated[Path | None, Option("FILE", several="each")] = None
     """Direction for each pixel: a .flo file, in pixels per frame."""
     strength: Annotated[float, Field(ge=0, le=10)] = 1.0
-    """Speed, like --motion."""
+    """A further factor on --motion."""
     start_scale: Annotated[int, Field(ge=0)] | None = None
     """Coarsest scale that moves; finer ones move less.  [default: by the content]"""
     alpha: Share = 0.1

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from vidgen.models.translators.settings import ConditionalConfig
 
 Networks = Mapping[str, Any]
-"""Pretrained networks by their declared names, and "flow", the estimator of reference flow, if losses need it."""
+"""Pretrained networks by their declared names."""
 
 
 class Carry(Protocol):

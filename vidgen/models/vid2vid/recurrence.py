@@ -194,6 +194,7 @@ class Recurrence(Translator[Carry]):
         generator: the networks of each scale, coarsest first.
         remembered_inputs: the names of the inputs that `FrameInputs.before` holds.
         active_scales: how many scales have grown. It is a buffer, so a weights file alone tells how to run it.
+        num_active_scales: the same as a number, since reading a buffer makes a GPU wait.
     """
 
     generator: nn.ModuleList
@@ -207,6 +208,8 @@ class Recurrence(Translator[Carry]):
         self.remembered_inputs = tuple(item.name for item in config.frame_inputs())
         self.generator = nn.ModuleList()
         self.register_buffer("active_scales", torch.tensor(num_scales))
+        self.num_active_scales = num_scales
+        self.register_load_state_dict_post_hook(Recurrence._note_active_scales)
 
     # -- what a generator defines -------------------------------------------------------------------------------------
 
@@ -257,10 +260,8 @@ class Recurrence(Translator[Carry]):
 
     # -- videos -------------------------------------------------------------------------------------------------------
 
-    @property
-    def num_active_scales(self) -> int:
-        """The number of scales that have grown."""
-        return int(self.active_scales)
+    def _note_active_scales(self, *_: object) -> None:
+        self.num_active_scales = int(self.active_scales)
 
     def translate(self, condition: Condition, carry: Carry | None = None) -> tuple[Output, Carry]:
         return self._generate(condition, carry or Carry(), self.num_active_scales)
@@ -273,7 +274,8 @@ class Recurrence(Translator[Carry]):
         if self.num_past_frames == 0:
             return None
         before = [self._remembered(frame_of(condition, time)) for time in self._last_times(condition.num_frames)]
-        past = frame_pyramid(frames[:, self._last_times(frames.shape[1])].float(), self.num_active_scales)
+        last = torch.stack([frames[:, time] for time in self._last_times(frames.shape[1])], dim=1)
+        past = frame_pyramid(last.float(), self.num_active_scales)
         return Carry(_copied(before), past, self._empty_memory(condition), frames.shape[1])
 
     def _last_times(self, num_frames: int) -> list[int]:
@@ -388,6 +390,7 @@ class Recurrence(Translator[Carry]):
 
     def begin(self, stage: Stage) -> None:
         self.active_scales.fill_(stage.num_active_scales)
+        self.num_active_scales = stage.num_active_scales
 
     def rollout(self, batch: Batch, step: Step, carry: Carry | None = None) -> tuple[Output, Carry]:
         fresh = self._draw_fresh(batch)

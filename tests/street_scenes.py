@@ -7,7 +7,7 @@ import numpy as np
 from toy_street import Street
 
 from vidgen.media import labels
-from vidgen.media.geometry.egomotion import EgoMotion
+from vidgen.models.geometry.egomotion import EgoMotion
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.library import Library
 from vidgen.streets.library.library_file import Cutout, Photo, pack

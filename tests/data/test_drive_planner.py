@@ -7,9 +7,9 @@ import pytest
 import vidgen
 from vidgen.data.drives import TABLE, Drive
 from vidgen.data.drives.planner import DrivePlanner, paint
-from vidgen.media.geometry.coordinates import grid
-from vidgen.media.geometry.pinhole import rotation_by
 from vidgen.media.label_roles import is_kind_of
+from vidgen.models.geometry.coordinates import grid
+from vidgen.models.geometry.pinhole import rotation_by
 from vidgen.streets.canvas import Canvas
 
 SIZE = (96, 192)

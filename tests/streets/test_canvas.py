@@ -28,10 +28,10 @@ from tests.street_scenes import (
     plain_street,
 )
 from vidgen.media import labels
-from vidgen.media.geometry.cleaning import cleaned
-from vidgen.media.geometry.coordinates import grid, sample, scaling
 from vidgen.media.imaging.motion import warp
 from vidgen.media.label_roles import roles_of
+from vidgen.models.geometry.cleaning import cleaned
+from vidgen.models.geometry.coordinates import grid, sample, scaling
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.drawing import trees
 from vidgen.streets.drawing.scenery import soften_skyline

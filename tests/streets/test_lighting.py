@@ -7,11 +7,11 @@ import numpy as np
 import pytest
 
 from tests.street_scenes import BUILDING, CAR, CLASSES, ROAD, SKY, TREE, library, library_of, maps
-from vidgen.media.geometry.camera import CameraStep, Rotation
-from vidgen.media.geometry.coordinates import grid
-from vidgen.media.geometry.pinhole import Pinhole, Pose
 from vidgen.media.imaging.motion import warp
 from vidgen.media.imaging.weather import KINDS, Weather
+from vidgen.models.geometry.camera import CameraStep, Rotation
+from vidgen.models.geometry.coordinates import grid
+from vidgen.models.geometry.pinhole import Pinhole, Pose
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.library import fleet, town
 from vidgen.streets.library.library_file import Photo

@@ -10,9 +10,9 @@ from tests.street_scenes import (
     library_of,
     plain_street,
 )
-from vidgen.media.geometry.instances import instances_in
 from vidgen.media.imaging.masks import Component
 from vidgen.media.label_roles import Role
+from vidgen.models.geometry.instances import instances_in
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.drawing.solids import ROUND, solid
 from vidgen.streets.library.library_file import Cutout

@@ -8,10 +8,10 @@ import pytest
 
 from tests.street_scenes import CAR, CLASSES, PEDESTRIAN, TREE, gray_photo, library_of
 from tests.streets.test_vehicles import CAMERA, WIDTH, error_degrees, pose, street
-from vidgen.media.geometry.pinhole import Pose
 from vidgen.media.imaging.masks import Component, components
 from vidgen.media.imaging.motion import warp
 from vidgen.media.label_roles import roles_of
+from vidgen.models.geometry.pinhole import Pose
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.drawing.outfits import outfit_of
 from vidgen.streets.library import figures, fleet

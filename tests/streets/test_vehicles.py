@@ -8,11 +8,11 @@ import pytest
 
 from tests.street_scenes import BUILDING, CAR, CLASSES, MARKING, PAVEMENT, ROAD, TREE, gray_photo, library_of
 from vidgen.data.drives import TABLE, Drive
-from vidgen.media.geometry.coordinates import scaling
-from vidgen.media.geometry.pinhole import Pinhole, Pose
 from vidgen.media.imaging.masks import overlap
 from vidgen.media.imaging.motion import warp
 from vidgen.media.label_roles import roles_of
+from vidgen.models.geometry.coordinates import scaling
+from vidgen.models.geometry.pinhole import Pinhole, Pose
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.drawing import bodywork
 from vidgen.streets.drawing.impostors import hull_in_view

@@ -9,13 +9,13 @@ import numpy as np
 import pytest
 
 from tests.street_scenes import BUILDING, CLASSES, PAVEMENT, ROAD, SKY, TREE, gray_photo, library_of
-from vidgen.media.geometry.camera import CameraStep, Rotation
-from vidgen.media.geometry.coordinates import grid
-from vidgen.media.geometry.egomotion import Geometry
-from vidgen.media.geometry.pinhole import Pinhole
 from vidgen.media.imaging.masks import blurred, grown, overlap
 from vidgen.media.imaging.motion import warp
 from vidgen.media.imaging.sharpness import fine_contrast
+from vidgen.models.geometry.camera import CameraStep, Rotation
+from vidgen.models.geometry.coordinates import grid
+from vidgen.models.geometry.egomotion import Geometry
+from vidgen.models.geometry.pinhole import Pinhole
 from vidgen.streets.canvas import Canvas
 from vidgen.streets.drawing.geometry import SceneryGeometry
 from vidgen.streets.drawing.walls import floors_of

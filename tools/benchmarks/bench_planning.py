@@ -25,10 +25,10 @@ from street_drives import DRIVES
 from street_tracks import FIRST_FRAME, NUM_FRAMES
 
 from vidgen.data.drives import TABLE, DriveFrame
-from vidgen.media.geometry.coordinates import grid
-from vidgen.media.geometry.pinhole import rotation_by
 from vidgen.media.imaging.conditions import resize_labels
 from vidgen.media.label_roles import is_kind_of
+from vidgen.models.geometry.coordinates import grid
+from vidgen.models.geometry.pinhole import rotation_by
 from vidgen.streets.library import fleet
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.planning.planner import Planner

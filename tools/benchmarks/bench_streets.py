@@ -58,7 +58,7 @@ ABLATIONS = {
     "no learned flow": _without("vidgen.models.vid2vid.blocks.flow_head.FlowHead.forward", lambda _, now, before: 0 * now[:, :2]),
     "no mask": _without("vidgen.models.vid2vid.generators.enhancer.occlusion_mask", lambda logit, *_: torch.ones_like(logit)),
     "no instances": _without("vidgen.streets.translation.session.StreetSession._instances_of", lambda *_: None),
-    "no camera": _without("vidgen.media.geometry.odometry.Odometry.fit", lambda _, match, last: last),
+    "no camera": _without("vidgen.models.geometry.odometry.Odometry.fit", lambda _, match, last: last),
     "no shading": _without("vidgen.streets.drawing.painter.cast_shadows", lambda *_: None),
 }
 SKIPPED_IF_PLAIN = ("no textures", "no learned flow")

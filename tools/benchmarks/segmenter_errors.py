@@ -10,9 +10,9 @@ import cv2
 import numpy as np
 
 from vidgen.data.drives import TABLE, DriveFrame
-from vidgen.media.geometry.clock import retention
 from vidgen.media.imaging.masks import nearest_filled
 from vidgen.media.label_roles import OBJECTS, Role, roles_of
+from vidgen.models.geometry.clock import retention
 
 CONFUSIONS = {
     "car": "truck",

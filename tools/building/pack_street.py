@@ -17,9 +17,9 @@ import numpy as np
 import torch
 
 from vidgen.media import images, labels
-from vidgen.media.geometry.depth import vanishing_point
 from vidgen.media.label_names import standard_name
 from vidgen.media.label_roles import roles_of
+from vidgen.models.geometry.depth import vanishing_point
 from vidgen.models.weights import files
 from vidgen.models.weights.model_file import read_card, start_from
 from vidgen.models.weights.sharing import write_slim

@@ -17,12 +17,12 @@ from vidgen.evaluation.shots import Expected
 from vidgen.media import labels, paths
 from vidgen.media.arrays import is_in_memory
 from vidgen.media.frames import Frame, FrameSource, open_source
-from vidgen.media.geometry.egomotion import EgoMotion
 from vidgen.media.label_recognition import recognize, sample_frames
 from vidgen.media.label_restoration import open_label_maps
 from vidgen.media.label_roles import STANDING, where_role
 from vidgen.media.panoptic import split_panoptic
 from vidgen.media.places import table_path
+from vidgen.models.geometry.egomotion import EgoMotion
 
 MAJORITY = 0.7
 """Share of the pixels that decides the class of a cell."""

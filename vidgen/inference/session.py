@@ -19,7 +19,6 @@ from vidgen.inference.paints import Stroke, brush_for, check_frames, check_hits
 from vidgen.inference.styles import StyleAssignment
 from vidgen.media.color import to_uint8
 from vidgen.media.frames import Frame
-from vidgen.media.geometry.egomotion import EgoMotion
 from vidgen.media.imaging import conditions, pixels
 from vidgen.media.integrity import MAX_PIXELS
 from vidgen.media.label_recognition import LabelReader
@@ -27,6 +26,7 @@ from vidgen.media.labels import LabelTable
 from vidgen.media.working import to_levels
 from vidgen.models.conditions.builder import WHOLE_VIDEO, ConditionBuilder
 from vidgen.models.conditions.settings import ConditionSettings
+from vidgen.models.geometry.egomotion import EgoMotion
 from vidgen.models.scene.footage import Footage
 from vidgen.models.scene.texturing import Texturer
 from vidgen.types import Size

@@ -13,9 +13,9 @@ from typing import Any, NamedTuple, Protocol
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.clock import DEFAULT_FPS
 from vidgen.media.imaging.precipitation import overlay
 from vidgen.media.imaging.weather import Weather
+from vidgen.models.geometry.clock import DEFAULT_FPS
 from vidgen.streets.drawing.drawing import Drawing
 from vidgen.streets.drawing.painter import Painter
 from vidgen.streets.filmed.drawing import FilmedDrawing

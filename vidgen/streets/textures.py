@@ -7,10 +7,10 @@ from collections.abc import Iterable
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.coordinates import scaling, warped
 from vidgen.media.imaging.areas import box_of
 from vidgen.media.imaging.interpolation import interpolated
 from vidgen.media.imaging.masks import blurred, distance_to
+from vidgen.models.geometry.coordinates import scaling, warped
 
 OPAQUE = 127
 """Of 255. A pixel with more alpha belongs to the silhouette."""

@@ -8,8 +8,8 @@ import numpy as np
 import pytest
 import torch
 
-from vidgen.media.geometry.camera import CameraStep, Rotation
 from vidgen.media.label_roles import Role
+from vidgen.models.geometry.camera import CameraStep, Rotation
 from vidgen.streets.translation import snapshots
 
 

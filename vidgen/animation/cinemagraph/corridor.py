@@ -16,12 +16,12 @@ from vidgen.animation.cinemagraph.cutouts import plate_behind
 from vidgen.animation.cinemagraph.grids import grid_size, odd_side, sampled_sharply
 from vidgen.animation.cinemagraph.oscillation import dissolve_at
 from vidgen.labeling.street import TABLE, StreetLabels, shows_street
-from vidgen.media.geometry.depth import MIN_DISPARITY, disparity_of, stixels_of, vanishing_point
-from vidgen.media.geometry.pinhole import Pinhole
 from vidgen.media.imaging.areas import connected_to
 from vidgen.media.imaging.conditions import resize_labels
 from vidgen.media.imaging.masks import blurred, without_small
 from vidgen.media.label_roles import OBJECTS, UPRIGHT, Role, is_kind_of, roles_of, where_class, where_role
+from vidgen.models.geometry.depth import MIN_DISPARITY, disparity_of, stixels_of, vanishing_point
+from vidgen.models.geometry.pinhole import Pinhole
 from vidgen.streets.planning.road import Road
 
 _CELLS = 360

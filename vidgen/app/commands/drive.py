@@ -94,7 +94,7 @@ class GenerateDrive(Task):
 
     def _drive_fields(self) -> dict[str, Any]:
         """Return the options that were given as the fields of a `Drive`, which has the same defaults."""
-        from vidgen.media.geometry.pinhole import focal_length_of
+        from vidgen.models.geometry.pinhole import focal_length_of
 
         fields = self._given("road", "traffic", "side", "speed", "fps")
         if self._given("camera_height"):

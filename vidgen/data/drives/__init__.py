@@ -17,8 +17,8 @@ from vidgen.data.drives.road_users import DENSITIES, RoadUser, RoadUsers
 from vidgen.data.drives.roads import BLOCK_M, LAYOUTS, Route
 from vidgen.data.drives.solids import TABLE, Solid, join, render
 from vidgen.errors import InputError
-from vidgen.media.geometry.coordinates import scaling
-from vidgen.media.geometry.pinhole import Pinhole, Pose, rotation_by
+from vidgen.models.geometry.coordinates import scaling
+from vidgen.models.geometry.pinhole import Pinhole, Pose, rotation_by
 from vidgen.training.data.label_errors import trembling
 
 __all__ = ["TABLE", "Drive", "DriveFrame", "RoadUser"]
@@ -35,7 +35,7 @@ _TREMBLE_CELL_PX = 10
 
 @dataclass(frozen=True)
 class DriveFrame:
-    """A frame and its truth; `vidgen.media.geometry.pinhole` explains poses.
+    """A frame and its truth; `vidgen.models.geometry.pinhole` explains poses.
 
     Attributes:
         labels: the classes of `TABLE`, uint8 [H,W].

@@ -6,7 +6,7 @@ from typing import Literal
 import numpy as np
 
 from vidgen.data.drives.solids import Solid, join, loft
-from vidgen.media.geometry.pinhole import Pose
+from vidgen.models.geometry.pinhole import Pose
 
 
 @dataclass(frozen=True)

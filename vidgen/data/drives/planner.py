@@ -18,14 +18,14 @@ from vidgen.data.drives.block_map import BlockMap, Post
 from vidgen.data.drives.road_users import RoadUser
 from vidgen.data.drives.solids import TABLE, Solid, join
 from vidgen.data.drives.spans import NOTHING, Hits, Runs
-from vidgen.media.geometry.camera import CameraStep, Rotation
-from vidgen.media.geometry.coordinates import scaling
-from vidgen.media.geometry.egomotion import Geometry
-from vidgen.media.geometry.pinhole import Pose, rotation_by
 from vidgen.media.imaging.masks import Component
 from vidgen.media.imaging.run_lengths import RunLengths
 from vidgen.media.label_names import nearest_classes
 from vidgen.media.label_roles import NO_CLASS, roles_of
+from vidgen.models.geometry.camera import CameraStep, Rotation
+from vidgen.models.geometry.coordinates import scaling
+from vidgen.models.geometry.egomotion import Geometry
+from vidgen.models.geometry.pinhole import Pose, rotation_by
 from vidgen.streets.canvas import Canvas, PaintedCanvas
 from vidgen.streets.library import fleet
 from vidgen.streets.planning.bodies import body_of_size

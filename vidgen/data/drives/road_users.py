@@ -19,7 +19,7 @@ from vidgen.data.drives import models
 from vidgen.data.drives.models import Body
 from vidgen.data.drives.roads import BLOCK_M, CORNER_M, CURB_HEIGHT_M, LANE_M, ZEBRA_M, Route
 from vidgen.data.drives.timetable import Timetable
-from vidgen.media.geometry.pinhole import Pose
+from vidgen.models.geometry.pinhole import Pose
 
 _CYCLE_S = 26.0
 _TRIP_S = 19.0

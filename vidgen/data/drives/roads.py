@@ -13,7 +13,7 @@ from numpy.random import Generator
 from vidgen.data.drives import models
 from vidgen.data.drives.fixtures import Fixture, Prop, Strip
 from vidgen.data.drives.solids import Solid, Span, join
-from vidgen.media.geometry.pinhole import Pose
+from vidgen.models.geometry.pinhole import Pose
 
 BLOCK_M = 120.0
 """In a town, a side street crosses where each block begins."""

@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import ArrayLike
 
 from vidgen.media import labels
-from vidgen.media.geometry.pinhole import NEAR_M, Pose
+from vidgen.models.geometry.pinhole import NEAR_M, Pose
 from vidgen.streets.drawing.rasterizer import FAR_M, rasterize
 
 TABLE = labels.named("cityscapes_lanes")

@@ -11,10 +11,10 @@ from typing import NamedTuple
 import numpy as np
 
 from vidgen.evaluation.objects.regions import Region
-from vidgen.media.geometry.id_stability import IdStability
 from vidgen.media.imaging.association import associate, mask_overlaps
 from vidgen.media.imaging.masks import Component
 from vidgen.media.label_names import lineage
+from vidgen.models.geometry.id_stability import IdStability
 
 MIN_IOU = 0.3
 SURE_IOU = 0.7

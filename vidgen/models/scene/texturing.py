@@ -11,12 +11,12 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.egomotion import EgoMotion, Geometry
 from vidgen.media.imaging.areas import connected_to, values_of
 from vidgen.media.imaging.conditions import is_same_shape, resize_labels
 from vidgen.media.imaging.masks import blurred, feathered, grown
 from vidgen.media.imaging.motion import fine_flow, resized_flow, stays_inside, warp
 from vidgen.media.labels import LabelTable
+from vidgen.models.geometry.egomotion import EgoMotion, Geometry
 from vidgen.models.scene import matching
 from vidgen.models.scene.compositing import FADE_PER_FRAME, length, over, resized
 from vidgen.models.scene.edits import Edit, ObjectEdit

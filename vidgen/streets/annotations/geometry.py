@@ -5,9 +5,9 @@ from typing import Any
 
 import numpy as np
 
-from vidgen.media.geometry.pinhole import Pinhole, Pose, rotation_by
 from vidgen.media.imaging.association import associate, mask_overlaps
 from vidgen.media.imaging.masks import Component
+from vidgen.models.geometry.pinhole import Pinhole, Pose, rotation_by
 from vidgen.streets.annotations.objects import FrameObject
 from vidgen.streets.planning.plan import Plan
 

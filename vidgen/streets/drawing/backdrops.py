@@ -3,10 +3,10 @@
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.coordinates import scaling
 from vidgen.media.imaging.areas import box_of
 from vidgen.media.imaging.conditions import resize_image, resize_labels
 from vidgen.media.label_roles import Role
+from vidgen.models.geometry.coordinates import scaling
 from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.planning.world.view import View
 from vidgen.streets.textures import Texture, tiled

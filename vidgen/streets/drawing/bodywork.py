@@ -11,7 +11,7 @@ import functools
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.pinhole import rotation_by
+from vidgen.models.geometry.pinhole import rotation_by
 from vidgen.streets.drawing.impostors import Impostor, hull_in_view
 from vidgen.streets.drawing.lamps import vehicle_glow
 from vidgen.streets.drawing.rasterizer import FAR_M, Triangles, corner_table, simplify

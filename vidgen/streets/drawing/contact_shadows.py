@@ -5,9 +5,9 @@ import functools
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.coordinates import grid, scaling, warped
-from vidgen.media.geometry.pinhole import Pinhole, Pose, rotation_by
 from vidgen.media.imaging.masks import blurred
+from vidgen.models.geometry.coordinates import grid, scaling, warped
+from vidgen.models.geometry.pinhole import Pinhole, Pose, rotation_by
 from vidgen.streets.drawing.views import into_window, window_of
 from vidgen.streets.planning.plan import Figure, Plan, Vehicle
 

@@ -5,9 +5,9 @@ from collections.abc import Sequence
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.coordinates import scaling
-from vidgen.media.geometry.pinhole import NEAR_M
 from vidgen.media.label_roles import NO_CLASS
+from vidgen.models.geometry.coordinates import scaling
+from vidgen.models.geometry.pinhole import NEAR_M
 from vidgen.streets.library.town import NEUTRAL
 from vidgen.streets.planning.world.curbs import Curb
 from vidgen.streets.planning.world.view import View, above, normals_of

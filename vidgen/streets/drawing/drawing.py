@@ -9,10 +9,10 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.coordinates import grid
-from vidgen.media.geometry.egomotion import Geometry
-from vidgen.media.geometry.pinhole import NEAR_M
 from vidgen.media.label_roles import Role, where_role
+from vidgen.models.geometry.coordinates import grid
+from vidgen.models.geometry.egomotion import Geometry
+from vidgen.models.geometry.pinhole import NEAR_M
 from vidgen.streets.drawing.geometry import MAX_DISTANCE_M, SceneryGeometry
 from vidgen.streets.drawing.layers import ObjectLayer, Tier
 from vidgen.streets.library.materials import FRONTAL, GLOW, UP

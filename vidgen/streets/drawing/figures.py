@@ -5,7 +5,7 @@ from dataclasses import replace
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.pinhole import NEAR_M, rotation_by
+from vidgen.models.geometry.pinhole import NEAR_M, rotation_by
 from vidgen.streets.drawing.layers import ObjectLayer, Tier
 from vidgen.streets.drawing.outfits import choose_look, outfit_of
 from vidgen.streets.drawing.rasterizer import FAR_M, rasterize

@@ -5,10 +5,10 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.clock import SLIP_S
-from vidgen.media.geometry.coordinates import grid, scaling, warped
 from vidgen.media.imaging.masks import distance_to
 from vidgen.media.label_roles import Role, where_role
+from vidgen.models.geometry.clock import SLIP_S
+from vidgen.models.geometry.coordinates import grid, scaling, warped
 from vidgen.streets.drawing.casting import Casting, Face
 from vidgen.streets.drawing.geometry import motion_of
 from vidgen.streets.drawing.lamps import lens_glow

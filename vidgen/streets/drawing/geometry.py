@@ -7,10 +7,10 @@ from dataclasses import replace
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.cleaning import specks_on_the_hood
-from vidgen.media.geometry.coordinates import grid
 from vidgen.media.imaging.areas import box_of
 from vidgen.media.label_roles import Role, where_class, where_role
+from vidgen.models.geometry.cleaning import specks_on_the_hood
+from vidgen.models.geometry.coordinates import grid
 from vidgen.streets.drawing.layers import Window
 from vidgen.streets.planning.plan import Plan
 from vidgen.streets.planning.world.legend import Legend

@@ -11,10 +11,10 @@ from collections.abc import Iterator
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.coordinates import scaling
 from vidgen.media.imaging.areas import box_of
 from vidgen.media.imaging.masks import blurred
 from vidgen.media.label_roles import Role, classes_in, where_class, where_role
+from vidgen.models.geometry.coordinates import scaling
 from vidgen.streets.drawing.decals import Decals, draw_curbs
 from vidgen.streets.drawing.geometry import SceneryGeometry, window_in
 from vidgen.streets.drawing.layers import Window

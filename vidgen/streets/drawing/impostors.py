@@ -8,7 +8,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.coordinates import scaling
+from vidgen.models.geometry.coordinates import scaling
 from vidgen.streets.drawing.views import split_alpha
 
 _MAX_PARALLAX_PX = 0.7

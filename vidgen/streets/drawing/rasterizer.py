@@ -10,7 +10,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.pinhole import NEAR_M
+from vidgen.models.geometry.pinhole import NEAR_M
 
 FAR_M = 2000.0
 _BLOCKS_PER_ROW = 256

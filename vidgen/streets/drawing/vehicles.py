@@ -5,8 +5,8 @@ import math
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.coordinates import grid
-from vidgen.media.geometry.pinhole import NEAR_M, Pinhole, rotation_by
+from vidgen.models.geometry.coordinates import grid
+from vidgen.models.geometry.pinhole import NEAR_M, Pinhole, rotation_by
 from vidgen.streets.drawing.bodywork import render
 from vidgen.streets.drawing.impostors import Impostor, Rendering, hull_in_view
 from vidgen.streets.drawing.layers import ObjectLayer, Tier, Window

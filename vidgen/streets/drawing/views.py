@@ -3,10 +3,10 @@
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.depth import next_row_of
-from vidgen.media.geometry.pinhole import Pinhole
 from vidgen.media.imaging.masks import blurred
 from vidgen.media.label_roles import Role, where_role
+from vidgen.models.geometry.depth import next_row_of
+from vidgen.models.geometry.pinhole import Pinhole
 from vidgen.streets.drawing.layers import Window
 from vidgen.streets.library import fleet
 

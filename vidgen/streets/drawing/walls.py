@@ -7,7 +7,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.coordinates import scaling
+from vidgen.models.geometry.coordinates import scaling
 from vidgen.streets.drawing.geometry import window_in
 from vidgen.streets.drawing.layers import Window
 from vidgen.streets.drawing.solids import with_margin

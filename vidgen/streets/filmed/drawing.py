@@ -7,7 +7,7 @@ from typing import ClassVar
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.egomotion import Geometry
+from vidgen.models.geometry.egomotion import Geometry
 from vidgen.streets.drawing.drawing import Surfaces
 from vidgen.streets.drawing.geometry import SceneryGeometry
 from vidgen.streets.drawing.layers import ObjectLayer

@@ -10,14 +10,14 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.clock import retention
-from vidgen.media.geometry.coordinates import grid
-from vidgen.media.geometry.pinhole import NEAR_M
 from vidgen.media.imaging.conditions import resize_image, resize_labels
 from vidgen.media.imaging.guided_filter import GuidedFilter
 from vidgen.media.imaging.masks import blurred, grown, nearest_filled
 from vidgen.media.imaging.motion import fine_flow, resized_flow, stays_inside, warp
 from vidgen.media.label_roles import OBJECTS, Role, is_kind_of, where_class, where_role
+from vidgen.models.geometry.clock import retention
+from vidgen.models.geometry.coordinates import grid
+from vidgen.models.geometry.pinhole import NEAR_M
 from vidgen.streets.drawing.drawing import Surfaces
 from vidgen.streets.drawing.geometry import SceneryGeometry
 from vidgen.streets.filmed import objects

@@ -7,9 +7,9 @@ to its color in a drawn street, held near a plain gain for the colors that no su
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.clock import retention
 from vidgen.media.imaging.conditions import resize_labels
 from vidgen.media.label_roles import PASSED
+from vidgen.models.geometry.clock import retention
 from vidgen.streets.library.retrieval import Retrieval
 from vidgen.streets.lighting.scene import ramp
 from vidgen.streets.planning.plan import Plan

@@ -5,8 +5,8 @@ from collections.abc import Mapping
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.pinhole import NEAR_M, Pinhole
 from vidgen.media.imaging.masks import components, nearest_filled
+from vidgen.models.geometry.pinhole import NEAR_M, Pinhole
 from vidgen.streets.planning.plan import Plan
 
 

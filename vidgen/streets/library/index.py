@@ -7,9 +7,9 @@ from typing import Self
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.coordinates import grid, sample
-from vidgen.media.geometry.depth import vanishing_point
 from vidgen.media.label_roles import NO_CLASS, Role
+from vidgen.models.geometry.coordinates import grid, sample
+from vidgen.models.geometry.depth import vanishing_point
 
 LAYOUT_CELLS, LAYOUT_EXTENT = 96, 1.5
 """A layout is a square of this many labels and frame widths, around the vanishing point. Beyond its photo it has no class."""

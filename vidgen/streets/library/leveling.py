@@ -13,11 +13,11 @@ from collections.abc import Sequence
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.coordinates import scaling, warped
-from vidgen.media.geometry.depth import vanishing_point
-from vidgen.media.geometry.least_squares import Belief, cauchy_weights
 from vidgen.media.imaging.line_segments import line_segments
 from vidgen.media.label_roles import NO_CLASS, Role
+from vidgen.models.geometry.coordinates import scaling, warped
+from vidgen.models.geometry.depth import vanishing_point
+from vidgen.models.geometry.least_squares import Belief, cauchy_weights
 from vidgen.streets.library.library_file import Photo
 
 _MAX_SLOPE, _MIN_LENGTH = 0.5, 0.02

@@ -7,11 +7,11 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.coordinates import scaling, warped
-from vidgen.media.geometry.pinhole import Pinhole
 from vidgen.media.imaging.masks import components
 from vidgen.media.imaging.sharpness import sharpness_of
 from vidgen.media.label_roles import classes_in
+from vidgen.models.geometry.coordinates import scaling, warped
+from vidgen.models.geometry.pinhole import Pinhole
 from vidgen.streets.library import town
 from vidgen.streets.library.library_file import Photo
 from vidgen.streets.planning.world.fronts import HOUSES, PLANTS

@@ -7,9 +7,9 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from vidgen.media.geometry.coordinates import grid
-from vidgen.media.geometry.egomotion import Geometry
 from vidgen.media.label_roles import Role
+from vidgen.models.geometry.coordinates import grid
+from vidgen.models.geometry.egomotion import Geometry
 from vidgen.streets.library.catalog import Picture
 from vidgen.streets.library.collection import Library
 from vidgen.streets.library.light import Light, casts_of, unusualness

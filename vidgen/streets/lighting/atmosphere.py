@@ -8,9 +8,9 @@ Source: Koschmieder's law, as in Sakaridis et al., "Semantic Foggy Scene Underst
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.coordinates import grid
 from vidgen.media.imaging.masks import blurred
 from vidgen.media.imaging.weather import Weather
+from vidgen.models.geometry.coordinates import grid
 from vidgen.streets.drawing.drawing import Drawing
 from vidgen.streets.lighting.daylight import Daylight, radiance_of
 from vidgen.streets.lighting.scene import Scene, resize_planes

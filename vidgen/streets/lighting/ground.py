@@ -6,7 +6,7 @@ A *place* is (x, z) in meters: in level coordinates if it is *local*, and else i
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.pinhole import rotation_by
+from vidgen.models.geometry.pinhole import rotation_by
 from vidgen.streets.planning.plan import Plan
 
 _IN_VIEW_M = np.array([[-6, 1], [6, 1], [400, 250], [-400, 250]], np.float32)

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.pinhole import NEAR_M, Pose, rotation_by
+from vidgen.models.geometry.pinhole import NEAR_M, Pose, rotation_by
 from vidgen.streets.lighting.daylight import Color, radiance_of
 from vidgen.streets.lighting.landmarks import Landmarks
 from vidgen.streets.lighting.scene import Scene

@@ -5,11 +5,11 @@ import functools
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.coordinates import grid, scaling, transformed
-from vidgen.media.geometry.pinhole import rotation_by
 from vidgen.media.imaging.conditions import resize_labels
 from vidgen.media.imaging.masks import blurred
 from vidgen.media.label_roles import Role, where_role
+from vidgen.models.geometry.coordinates import grid, scaling, transformed
+from vidgen.models.geometry.pinhole import rotation_by
 from vidgen.streets.drawing.drawing import Drawing
 from vidgen.streets.drawing.geometry import MAX_DISTANCE_M
 from vidgen.streets.filmed.drawing import FilmedDrawing

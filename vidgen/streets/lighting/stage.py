@@ -11,9 +11,9 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.pinhole import rotation_by
 from vidgen.media.imaging.precipitation import Observer, Precipitation
 from vidgen.media.imaging.weather import FALLING, Weather
+from vidgen.models.geometry.pinhole import rotation_by
 from vidgen.streets.drawing.drawing import Drawing
 from vidgen.streets.filmed.drawing import FilmedDrawing
 from vidgen.streets.lighting import atmosphere

@@ -7,13 +7,13 @@ blurred, and averaged over time along the camera's motion. Objects have no part 
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.clock import retention
-from vidgen.media.geometry.coordinates import grid
-from vidgen.media.geometry.pinhole import NEAR_M
 from vidgen.media.imaging.conditions import resize_labels
 from vidgen.media.imaging.interpolation import interpolated
 from vidgen.media.imaging.motion import warp
 from vidgen.media.label_roles import Role, where_role
+from vidgen.models.geometry.clock import retention
+from vidgen.models.geometry.coordinates import grid
+from vidgen.models.geometry.pinhole import NEAR_M
 from vidgen.streets.drawing.drawing import Drawing
 from vidgen.streets.drawing.geometry import MAX_DISTANCE_M, SceneryGeometry, motion_of
 from vidgen.streets.planning.plan import Plan

@@ -7,10 +7,10 @@ trees as `Landmarks`. An object is in the shade if its own shadow would fall int
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.coordinates import sample, transformed
-from vidgen.media.geometry.pinhole import rotation_by
 from vidgen.media.imaging.masks import blurred
 from vidgen.media.label_roles import Role, where_role
+from vidgen.models.geometry.coordinates import sample, transformed
+from vidgen.models.geometry.pinhole import rotation_by
 from vidgen.streets.drawing.layers import ObjectLayer, Tier
 from vidgen.streets.lighting.landmarks import RANGE_M, Landmarks
 from vidgen.streets.lighting.scene import Scene, ramp

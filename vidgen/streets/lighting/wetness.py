@@ -7,8 +7,8 @@ Source: Cichocki, "Optimized Pixel-Projected Reflections for Planar Reflectors",
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.coordinates import grid
 from vidgen.media.imaging.interpolation import interpolated
+from vidgen.models.geometry.coordinates import grid
 from vidgen.streets.lighting.scene import Scene, ramp
 
 _DARKENING = 0.6

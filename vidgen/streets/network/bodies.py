@@ -7,7 +7,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.pinhole import NEAR_M, Pose, rotation_by
+from vidgen.models.geometry.pinhole import NEAR_M, Pose, rotation_by
 from vidgen.models.vid2vid.generators.street_hd.catalog import (
     CAMERA_HEIGHT_M,
     END_DENSITY,

@@ -6,12 +6,12 @@ import cv2
 import numpy as np
 import torch
 
-from vidgen.media.geometry.camera import CameraStep, Rotation
-from vidgen.media.geometry.egomotion import Geometry
-from vidgen.media.geometry.pinhole import Pinhole
 from vidgen.media.imaging.run_lengths import RunLengths
 from vidgen.media.imaging.weather import Weather
 from vidgen.media.label_roles import roles_of
+from vidgen.models.geometry.camera import CameraStep, Rotation
+from vidgen.models.geometry.egomotion import Geometry
+from vidgen.models.geometry.pinhole import Pinhole
 from vidgen.models.vid2vid.generators.street_hd import background, grids, outlines, perception, walls
 from vidgen.models.vid2vid.generators.street_hd.catalog import CAMERA_HEIGHT_M, FOCAL_LENGTH, Surface
 from vidgen.models.vid2vid.generators.street_hd.network import StreetNetwork, shares_of

@@ -8,9 +8,9 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.instances import sparse_components
-from vidgen.media.geometry.pinhole import Pinhole
 from vidgen.media.imaging.areas import box_of
+from vidgen.models.geometry.instances import sparse_components
+from vidgen.models.geometry.pinhole import Pinhole
 from vidgen.models.vid2vid.generators.street_hd.catalog import (
     CAMERA_HEIGHT_M,
     CROP_SIZE,

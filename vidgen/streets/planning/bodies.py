@@ -4,9 +4,9 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from vidgen.media.geometry.least_squares import Belief
-from vidgen.media.geometry.pinhole import rotation_by
 from vidgen.media.label_names import lineage
+from vidgen.models.geometry.least_squares import Belief
+from vidgen.models.geometry.pinhole import rotation_by
 from vidgen.streets.planning import fitting
 from vidgen.streets.planning.plan import Shape
 from vidgen.streets.planning.track import SIMILAR_SIZE, Observation

@@ -12,10 +12,10 @@ from dataclasses import astuple, dataclass, replace
 import numpy as np
 
 from vidgen.errors import ConfigError
-from vidgen.media.geometry.clock import frames_in, retention
-from vidgen.media.geometry.instances import Instance
-from vidgen.media.geometry.measured_depth import GroundPlane, fit_pinhole
-from vidgen.media.geometry.pinhole import Pinhole, focal_length_of
+from vidgen.models.geometry.clock import frames_in, retention
+from vidgen.models.geometry.instances import Instance
+from vidgen.models.geometry.measured_depth import GroundPlane, fit_pinhole
+from vidgen.models.geometry.pinhole import Pinhole, focal_length_of
 from vidgen.streets.planning.bodies import Candidates
 from vidgen.streets.planning.detection import Detections
 from vidgen.streets.planning.fitting import HEADINGS, fit_positions, road_costs

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from vidgen.media.geometry.pinhole import Pose, rotation_by
+from vidgen.models.geometry.pinhole import Pose, rotation_by
 from vidgen.streets.planning.plan import Vehicle
 
 _MIRRORS_M = 0.1

@@ -7,10 +7,10 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.instances import Instance, instances_in, shift, sparse_components
 from vidgen.media.imaging.masks import Component
 from vidgen.media.imaging.run_lengths import RunLengths
 from vidgen.media.label_roles import OBJECTS, classes_in, where_class, where_role
+from vidgen.models.geometry.instances import Instance, instances_in, shift, sparse_components
 from vidgen.streets.planning.tangents import BORDER, IN_FRONT, UNDIVIDED, foot_rows
 
 MIN_PIXELS = 12

@@ -12,8 +12,8 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from vidgen.media.geometry.least_squares import Belief
-from vidgen.media.geometry.pinhole import Pinhole, rotation_by
+from vidgen.models.geometry.least_squares import Belief
+from vidgen.models.geometry.pinhole import Pinhole, rotation_by
 from vidgen.streets.planning.tangents import ENDS, TOUCHES, Tangents
 
 HEADINGS = np.radians(np.arange(0, 360, 5))

@@ -7,9 +7,9 @@ knows no hood fills it with specks.
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.cleaning import specks_on_the_hood
 from vidgen.media.imaging.masks import components
 from vidgen.media.label_roles import UPRIGHT, Role, where_role
+from vidgen.models.geometry.cleaning import specks_on_the_hood
 
 _MAX_HEIGHT = 0.3
 """Of the frame."""

@@ -4,7 +4,7 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from vidgen.media.geometry.pinhole import Pose
+from vidgen.models.geometry.pinhole import Pose
 from vidgen.streets.planning.plan import Vehicle
 
 MAX_INTERVAL_S = 0.2

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from vidgen.media.geometry.pinhole import Pose, rotation_by
+from vidgen.models.geometry.pinhole import Pose, rotation_by
 
 _RAYS = rotation_by(np.linspace(-1, 1, 128))[..., 2]
 """Level directions across the view."""

@@ -1,13 +1,13 @@
-"""What planning hands to drawing. `vidgen.media.geometry.pinhole` explains the coordinates."""
+"""What planning hands to drawing. `vidgen.models.geometry.pinhole` explains the coordinates."""
 
 import functools
 from dataclasses import dataclass
 
 import numpy as np
 
-from vidgen.media.geometry.clock import DEFAULT_FPS
-from vidgen.media.geometry.egomotion import Geometry
-from vidgen.media.geometry.pinhole import Pinhole, Pose, rotation_by
+from vidgen.models.geometry.clock import DEFAULT_FPS
+from vidgen.models.geometry.egomotion import Geometry
+from vidgen.models.geometry.pinhole import Pinhole, Pose, rotation_by
 from vidgen.streets.planning.figures.kinds import Kind
 from vidgen.streets.planning.world.survey import World
 

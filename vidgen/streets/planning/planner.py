@@ -13,12 +13,12 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from vidgen.media.geometry.cleaning import small_things, with_road_under
-from vidgen.media.geometry.clock import DEFAULT_FPS, frames_in, retention
-from vidgen.media.geometry.egomotion import EgoMotion, PackedGeometry
-from vidgen.media.geometry.instances import narrowed
-from vidgen.media.geometry.pinhole import Pose
 from vidgen.media.label_roles import OBJECTS, Role, is_kind_of, roles_of, where_class
+from vidgen.models.geometry.cleaning import small_things, with_road_under
+from vidgen.models.geometry.clock import DEFAULT_FPS, frames_in, retention
+from vidgen.models.geometry.egomotion import EgoMotion, PackedGeometry
+from vidgen.models.geometry.instances import narrowed
+from vidgen.models.geometry.pinhole import Pose
 from vidgen.streets.planning.bodies import Candidates, candidates_by_label
 from vidgen.streets.planning.calibration import UNSTATED, Calibration, StatedCamera
 from vidgen.streets.planning.detection import PackedDetections, detect

@@ -3,8 +3,8 @@
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.clock import retention
-from vidgen.media.geometry.depth import MIN_DISPARITY
+from vidgen.models.geometry.clock import retention
+from vidgen.models.geometry.depth import MIN_DISPARITY
 
 _PLACES = np.linspace(-0.2, 1.2, 141)
 """On the horizon, in frame widths."""

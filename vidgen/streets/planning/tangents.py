@@ -9,9 +9,9 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.depth import next_row_of
 from vidgen.media.imaging.masks import Component
 from vidgen.media.label_roles import Role, where_role
+from vidgen.models.geometry.depth import next_row_of
 
 NUM_TANGENTS = 24
 REACHES = -1

@@ -8,9 +8,9 @@ from dataclasses import dataclass, field, replace
 
 import numpy as np
 
-from vidgen.media.geometry.clock import DEFAULT_FPS, MIN_OBSERVATIONS
-from vidgen.media.geometry.instances import Instance
-from vidgen.media.geometry.pinhole import Pinhole, Pose, rotation_by
+from vidgen.models.geometry.clock import DEFAULT_FPS, MIN_OBSERVATIONS
+from vidgen.models.geometry.instances import Instance
+from vidgen.models.geometry.pinhole import Pinhole, Pose, rotation_by
 from vidgen.streets.planning.fitting import HEADINGS, fit_positions, noise_of, planes_of, road_costs
 from vidgen.streets.planning.plan import Shape
 from vidgen.streets.planning.tangents import Tangents

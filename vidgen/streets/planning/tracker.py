@@ -15,12 +15,12 @@ from collections.abc import Collection
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.clock import MIN_OBSERVATIONS
-from vidgen.media.geometry.id_stability import IdStability
-from vidgen.media.geometry.instances import shift, without_strays
-from vidgen.media.geometry.pinhole import Pose
 from vidgen.media.imaging.association import associate, mask_overlaps, shared_pixels
 from vidgen.media.imaging.masks import Component, components, distance_to
+from vidgen.models.geometry.clock import MIN_OBSERVATIONS
+from vidgen.models.geometry.id_stability import IdStability
+from vidgen.models.geometry.instances import shift, without_strays
+from vidgen.models.geometry.pinhole import Pose
 from vidgen.streets.planning.bodies import Candidates, choose_body
 from vidgen.streets.planning.detection import MIN_PIXELS, Detections, silhouette_of
 from vidgen.streets.planning.occlusion import near_to_far

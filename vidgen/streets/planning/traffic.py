@@ -11,11 +11,11 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from vidgen.media.geometry.clock import MIN_OBSERVATIONS, SLIP_S, frames_in, frames_to_confirm
-from vidgen.media.geometry.instances import Instance
-from vidgen.media.geometry.pinhole import Pose
 from vidgen.media.imaging.association import shared_pixels
 from vidgen.media.imaging.masks import Component, overlap
+from vidgen.models.geometry.clock import MIN_OBSERVATIONS, SLIP_S, frames_in, frames_to_confirm
+from vidgen.models.geometry.instances import Instance
+from vidgen.models.geometry.pinhole import Pose
 from vidgen.streets.planning.bodies import Candidates, choose_body
 from vidgen.streets.planning.collisions import clear_of
 from vidgen.streets.planning.detection import MIN_PIXELS, Detections, silhouette_of

@@ -15,10 +15,10 @@ import numpy as np
 from vidgen.errors import ConfigError, InputError
 from vidgen.media import depth, paths
 from vidgen.media.frames import Frame
-from vidgen.media.geometry.measured_depth import fit_ground, fit_view_degrees, ray_lengths
 from vidgen.media.imaging.conditions import resize_labels
 from vidgen.media.imaging.masks import nearest_filled
 from vidgen.media.label_roles import Role, where_role
+from vidgen.models.geometry.measured_depth import fit_ground, fit_view_degrees, ray_lengths
 from vidgen.system.progress import ONCE
 
 log = logging.getLogger(__name__)

@@ -13,13 +13,13 @@ from vidgen.inference.inputs import FRAMES, Inputs
 from vidgen.inference.session import Arrays, Session, fit
 from vidgen.media.depth import read_map
 from vidgen.media.frames import Frame
-from vidgen.media.geometry.instances import narrowed
 from vidgen.media.imaging.conditions import resize_image, resize_labels
 from vidgen.media.imaging.writing import NUM_STILLS, SHORTEST_SCENE
 from vidgen.media.label_recognition import LabelReader
 from vidgen.media.labels import instance_ids
 from vidgen.media.panoptic import split_panoptic
 from vidgen.media.sampling import spread_over
+from vidgen.models.geometry.instances import narrowed
 from vidgen.streets.annotations.formats import CLASS_NAMES
 from vidgen.streets.canvas import Canvas, PaintedCanvas, StreetMaps
 from vidgen.streets.filmed.overlays import Overlays

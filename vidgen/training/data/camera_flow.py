@@ -6,11 +6,11 @@ from collections.abc import Sequence as Listed
 import numpy as np
 
 from vidgen.errors import ConfigError
-from vidgen.media.geometry.egomotion import EgoMotion
 from vidgen.media.imaging.conditions import resize_labels
 from vidgen.media.imaging.motion import resized_flow
 from vidgen.media.label_roles import has_geometry, roles_of
 from vidgen.media.labels import LabelTable
+from vidgen.models.geometry.egomotion import EgoMotion
 from vidgen.training.data.sequences import Sequence
 from vidgen.types import Size
 

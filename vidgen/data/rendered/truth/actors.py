@@ -8,7 +8,7 @@ from numpy.random import Generator
 
 from vidgen.data.drives.road_users import RoadUser
 from vidgen.data.drives.solids import TABLE, Solid, box, circle, loft
-from vidgen.media.geometry.pinhole import Pose
+from vidgen.models.geometry.pinhole import Pose
 from vidgen.models.vid2vid.generators.street_hd.catalog import VEHICLE_SHAPES
 from vidgen.streets.drawing.rasterizer import simplify
 from vidgen.streets.library import figures, fleet

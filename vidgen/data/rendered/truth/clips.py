@@ -19,8 +19,8 @@ from vidgen.data.drives.solids import TABLE, Solid, join, render
 from vidgen.data.rendered.truth import actors
 from vidgen.data.rendered.truth.actors import Actor
 from vidgen.data.rendered.truth.props import Props
-from vidgen.media.geometry.coordinates import scaling
-from vidgen.media.geometry.pinhole import Pinhole, Pose, rotation_by
+from vidgen.models.geometry.coordinates import scaling
+from vidgen.models.geometry.pinhole import Pinhole, Pose, rotation_by
 from vidgen.models.vid2vid.generators.street_hd import catalog
 
 SIZE = (320, catalog.WORKING_WIDTH)

@@ -10,8 +10,8 @@ from numpy.random import Generator
 
 from vidgen.data.rendered.truth.actors import FIGURE_KINDS
 from vidgen.data.rendered.truth.clips import box_on_cylinder
-from vidgen.media.geometry.coordinates import scaling, transformed
-from vidgen.media.geometry.pinhole import Pose
+from vidgen.models.geometry.coordinates import scaling, transformed
+from vidgen.models.geometry.pinhole import Pose
 from vidgen.models.vid2vid.generators.street_hd import catalog
 from vidgen.models.vid2vid.generators.street_hd.catalog import END_DENSITY, VEHICLE_SHAPES, Family, Kind
 from vidgen.streets.drawing import bodywork

@@ -14,7 +14,7 @@ from vidgen.data.drives import models
 from vidgen.data.drives.solids import Solid, box, circle, join, loft
 from vidgen.data.rendered.truth import actors
 from vidgen.data.rendered.truth.actors import Actor, Rigid
-from vidgen.media.geometry.pinhole import Pose
+from vidgen.models.geometry.pinhole import Pose
 
 Placing = Callable[[float, float, float], Pose]
 """From meters ahead of the camera, meters aside from the center line, and an angle to the road, to a pose in the world."""

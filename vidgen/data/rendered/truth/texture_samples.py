@@ -5,7 +5,7 @@ import numpy as np
 
 from vidgen.data.drives import Drive
 from vidgen.data.drives.planner import DrivePlanner
-from vidgen.media.geometry.pinhole import Pinhole
+from vidgen.models.geometry.pinhole import Pinhole
 from vidgen.models.vid2vid.generators.street_hd import catalog
 from vidgen.streets.drawing.backdrops import Backdrop
 from vidgen.streets.library import Library, standard_houses, town

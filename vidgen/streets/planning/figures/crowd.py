@@ -6,9 +6,9 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from vidgen.media.geometry.id_stability import IdStability
-from vidgen.media.geometry.pinhole import NEAR_M, Pose
 from vidgen.media.imaging.association import associate
+from vidgen.models.geometry.id_stability import IdStability
+from vidgen.models.geometry.pinhole import NEAR_M, Pose
 from vidgen.streets.planning.figures.detector import MAX_FIGURES, FigureDetection
 from vidgen.streets.planning.figures.gait import Gait, next_gait
 from vidgen.streets.planning.figures.kinds import PEDESTRIAN, RIDDEN, Kind

@@ -6,10 +6,10 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.instances import instances_in, shift, sparse_components
 from vidgen.media.imaging.masks import Component, components
 from vidgen.media.label_names import lineage
 from vidgen.media.label_roles import Role, classes_in, where_class, where_role
+from vidgen.models.geometry.instances import instances_in, shift, sparse_components
 from vidgen.streets.planning.figures.heads import split_at_heads, split_evenly
 from vidgen.streets.planning.figures.kinds import BY_CLASS, PEDESTRIAN, RIDDEN, Kind
 

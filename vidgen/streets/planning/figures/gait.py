@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from vidgen.media.geometry.clock import frames_in, retention
+from vidgen.models.geometry.clock import frames_in, retention
 from vidgen.streets.planning.figures.kinds import PEDESTRIAN, Kind
 from vidgen.streets.planning.figures.path import FigurePath, fit_line, kernel
 from vidgen.streets.planning.fitting import DIRECTIONS, HEADINGS

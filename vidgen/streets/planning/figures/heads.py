@@ -9,8 +9,8 @@ import math
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.instances import shift
 from vidgen.media.imaging.masks import Component, components
+from vidgen.models.geometry.instances import shift
 
 _MAX_HEAD_SPACING = 0.5
 """Heights of a person. A wider dip in the upper outline of a group is no gap between two heads."""

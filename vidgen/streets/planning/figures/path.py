@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from vidgen.media.geometry.pinhole import Pinhole
+from vidgen.models.geometry.pinhole import Pinhole
 from vidgen.streets.planning.figures.detector import FigureDetection
 from vidgen.streets.planning.track import Viewpoint
 

@@ -5,8 +5,8 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.clock import STEADYING_S, retention
-from vidgen.media.geometry.coordinates import scaling, warped
+from vidgen.models.geometry.clock import STEADYING_S, retention
+from vidgen.models.geometry.coordinates import scaling, warped
 from vidgen.streets.planning.world.fronts import runs_of
 from vidgen.streets.planning.world.view import FAR_M, View
 

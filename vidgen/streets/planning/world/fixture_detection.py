@@ -6,10 +6,10 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from vidgen.media.geometry.coordinates import grid
-from vidgen.media.geometry.instances import shift
 from vidgen.media.imaging.association import box_overlaps
 from vidgen.media.imaging.masks import Component, union
+from vidgen.models.geometry.coordinates import grid
+from vidgen.models.geometry.instances import shift
 from vidgen.streets.planning.world.plates import moment_box
 
 _MIN_PART = 0.2

@@ -12,11 +12,11 @@ from dataclasses import dataclass, field, replace
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.clock import MIN_OBSERVATIONS, SLIP_S, STEADYING_S, frames_in, frames_to_confirm
-from vidgen.media.geometry.coordinates import scaling
-from vidgen.media.geometry.pinhole import NEAR_M
 from vidgen.media.imaging.association import associate, box_overlaps
 from vidgen.media.imaging.masks import Component
+from vidgen.models.geometry.clock import MIN_OBSERVATIONS, SLIP_S, STEADYING_S, frames_in, frames_to_confirm
+from vidgen.models.geometry.coordinates import scaling
+from vidgen.models.geometry.pinhole import NEAR_M
 from vidgen.streets.planning.world.fixture_detection import FixtureDetection, middle_of, regroup, size_of
 from vidgen.streets.planning.world.plates import Plate, moment_box, plates_of
 from vidgen.streets.planning.world.profiles import DEPTHS_M, robust

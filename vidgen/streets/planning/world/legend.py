@@ -6,12 +6,12 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.camera import CameraStep
-from vidgen.media.geometry.cleaning import specks_on_the_hood
-from vidgen.media.geometry.egomotion import Geometry
-from vidgen.media.geometry.instances import sparse_components
 from vidgen.media.imaging.masks import Component, nearest_filled
 from vidgen.media.label_roles import OBJECTS, Role, classes_in, is_kind_of, roles_of, where_class, where_role
+from vidgen.models.geometry.camera import CameraStep
+from vidgen.models.geometry.cleaning import specks_on_the_hood
+from vidgen.models.geometry.egomotion import Geometry
+from vidgen.models.geometry.instances import sparse_components
 from vidgen.streets.planning.detection import MAX_WIDTH_PX
 from vidgen.streets.planning.world.fixture_detection import FixtureDetection
 from vidgen.streets.planning.world.fronts import BARRIERS, HOUSES, PLANTS, Build

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.coordinates import sample
+from vidgen.models.geometry.coordinates import sample
 from vidgen.streets.planning.world.course import LENGTH_M
 from vidgen.streets.planning.world.view import View, above, normals_of
 from vidgen.streets.planning.world.walls import FADE_S

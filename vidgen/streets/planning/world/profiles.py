@@ -10,8 +10,8 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from vidgen.media.geometry.depth import MIN_DISPARITY
 from vidgen.media.label_roles import Role, where_role
+from vidgen.models.geometry.depth import MIN_DISPARITY
 from vidgen.streets.planning.world.view import FAR_M, View, above
 
 NUM_COLUMNS = 128

@@ -9,14 +9,14 @@ from dataclasses import replace
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.clock import STEADYING_S, retention
-from vidgen.media.geometry.coordinates import grid, sample
-from vidgen.media.geometry.egomotion import Geometry
 from vidgen.media.imaging.areas import box_of
 from vidgen.media.imaging.conditions import resize_labels
 from vidgen.media.imaging.masks import blurred
 from vidgen.media.imaging.run_lengths import RunLengths
 from vidgen.media.label_roles import NO_CLASS, Role, where_class, where_role
+from vidgen.models.geometry.clock import STEADYING_S, retention
+from vidgen.models.geometry.coordinates import grid, sample
+from vidgen.models.geometry.egomotion import Geometry
 from vidgen.streets.planning.world.survey import World
 
 _MIN_DISPUTE = 0.05

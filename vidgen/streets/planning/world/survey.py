@@ -12,10 +12,10 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.clock import SLIP_S, frames_in
-from vidgen.media.geometry.pinhole import Pinhole
 from vidgen.media.imaging.run_lengths import RunLengths
 from vidgen.media.label_roles import where_class
+from vidgen.models.geometry.clock import SLIP_S, frames_in
+from vidgen.models.geometry.pinhole import Pinhole
 from vidgen.streets.planning.world.course import course_of
 from vidgen.streets.planning.world.curbs import Curb, Curbs
 from vidgen.streets.planning.world.fixtures import Fixture, Fixtures

@@ -5,8 +5,8 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from vidgen.media.geometry.camera import CameraStep
-from vidgen.media.geometry.pinhole import NEAR_M, Pinhole, Pose, rotation_by
+from vidgen.models.geometry.camera import CameraStep
+from vidgen.models.geometry.pinhole import NEAR_M, Pinhole, Pose, rotation_by
 
 FAR_M = 250.0
 """Nothing on the map is farther away."""

@@ -10,8 +10,8 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.pinhole import NEAR_M
 from vidgen.media.imaging.masks import Component
+from vidgen.models.geometry.pinhole import NEAR_M
 from vidgen.streets.planning.world.fronts import HOUSES, Build, Front, costs_at, fit_fronts, runs_of
 from vidgen.streets.planning.world.profiles import DEPTHS_M, NUM_COLUMNS, Sights, depth_costs, heights_at, robust
 from vidgen.streets.planning.world.view import FAR_M, View

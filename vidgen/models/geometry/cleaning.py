@@ -3,9 +3,9 @@
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.instances import sparse_components
 from vidgen.media.imaging.masks import Component, nearest_filled
 from vidgen.media.label_roles import NO_CLASS, Role, where_class, where_role
+from vidgen.models.geometry.instances import sparse_components
 
 _HOOD_SHARE = 0.2
 """Of the height. An object that lies entirely within this strip at the bottom is a mislabeled hood."""

@@ -9,9 +9,9 @@ from typing import NamedTuple
 
 import numpy as np
 
-from vidgen.media.geometry.depth import Stixels
-from vidgen.media.geometry.pinhole import Pinhole
 from vidgen.media.imaging.conditions import resize_labels
+from vidgen.models.geometry.depth import Stixels
+from vidgen.models.geometry.pinhole import Pinhole
 
 _MIN_ROWS, _MIN_ROW_PIXELS, _NUM_ROWS = 6, 4, 64
 _FOCAL_LENGTH_RANGE = (0.35, 1.5)

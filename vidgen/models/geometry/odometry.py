@@ -1,7 +1,7 @@
 """Speed and rotation of the camera, fitted to outlines and filtered over time by recursive least squares.
 
 Four sources of knowledge add up: the outlines of this frame, the speeds of earlier ones, that cameras turn steadily, and that all
-cells move at one speed but for errors of their depth. `vidgen.media.geometry.chamfer` explains cells and unknowns.
+cells move at one speed but for errors of their depth. `vidgen.models.geometry.chamfer` explains cells and unknowns.
 """
 
 from dataclasses import replace
@@ -10,11 +10,11 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.camera import CameraStep, Rotation
-from vidgen.media.geometry.chamfer import NUM_CELLS, NUM_SECTORS, OutlineMatch
-from vidgen.media.geometry.clock import retention
-from vidgen.media.geometry.least_squares import Belief, cauchy_weights
 from vidgen.media.label_roles import STANDING, Role
+from vidgen.models.geometry.camera import CameraStep, Rotation
+from vidgen.models.geometry.chamfer import NUM_CELLS, NUM_SECTORS, OutlineMatch
+from vidgen.models.geometry.clock import retention
+from vidgen.models.geometry.least_squares import Belief, cauchy_weights
 
 _SPEED_MEMORY_S = 0.41
 """For how long speeds are remembered: cars change speed slowly."""

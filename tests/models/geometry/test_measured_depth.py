@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from tests.street_scenes import BUILDING, CAR, CLASSES, ROAD, plain_street
-from vidgen.media.geometry.measured_depth import fit_ground
+from vidgen.models.geometry.measured_depth import fit_ground
 from vidgen.streets.library import fleet
 from vidgen.streets.planning.planner import Planner
 

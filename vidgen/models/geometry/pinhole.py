@@ -11,7 +11,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.camera import CameraStep
+from vidgen.models.geometry.camera import CameraStep
 
 NEAR_M = 0.3
 """Nothing nearer is seen."""

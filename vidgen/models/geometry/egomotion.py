@@ -11,18 +11,18 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.camera import CameraStep
-from vidgen.media.geometry.chamfer import OutlineMatch, Outlines
-from vidgen.media.geometry.cleaning import cleaned
-from vidgen.media.geometry.clock import DEFAULT_FPS, retention
-from vidgen.media.geometry.coordinates import grid, sample
-from vidgen.media.geometry.depth import Stixels, disparity_of, stixels_of, vanishing_point
-from vidgen.media.geometry.measured_depth import GroundPlane, fit_ground, measure_stixels
-from vidgen.media.geometry.odometry import Odometry
 from vidgen.media.imaging.conditions import resize_labels
 from vidgen.media.imaging.cuts import CutRule
 from vidgen.media.imaging.run_lengths import RunLengths
 from vidgen.media.label_roles import OBJECTS, Role, has_geometry, roles_of, where_role
+from vidgen.models.geometry.camera import CameraStep
+from vidgen.models.geometry.chamfer import OutlineMatch, Outlines
+from vidgen.models.geometry.cleaning import cleaned
+from vidgen.models.geometry.clock import DEFAULT_FPS, retention
+from vidgen.models.geometry.coordinates import grid, sample
+from vidgen.models.geometry.depth import Stixels, disparity_of, stixels_of, vanishing_point
+from vidgen.models.geometry.measured_depth import GroundPlane, fit_ground, measure_stixels
+from vidgen.models.geometry.odometry import Odometry
 
 _FITTING_WIDTH_PX = 320
 """Motion is fitted at this width; poles are still a pixel or two wide."""

@@ -13,10 +13,10 @@ from dataclasses import replace
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.camera import FOCAL_LENGTH, CameraStep
-from vidgen.media.geometry.coordinates import MAX_SAMPLES, grid, sample
 from vidgen.media.imaging.masks import signed_distance
 from vidgen.media.label_roles import STANDING, Role, classes_in
+from vidgen.models.geometry.camera import FOCAL_LENGTH, CameraStep
+from vidgen.models.geometry.coordinates import MAX_SAMPLES, grid, sample
 
 NUM_SECTORS = 6
 NUM_CELLS = len(STANDING) * NUM_SECTORS

@@ -7,8 +7,8 @@ Source: Badino et al., "The Stixel World", DAGM 2009.
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.coordinates import grid
 from vidgen.media.label_roles import UPRIGHT, Role, classes_in, where_role
+from vidgen.models.geometry.coordinates import grid
 
 MIN_DISPARITY = 0.02
 """Frame widths. The farthest ground that label maps show lies this far below the horizon."""

@@ -14,7 +14,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from vidgen.media.geometry.coordinates import transformed
+from vidgen.models.geometry.coordinates import transformed
 
 FOCAL_LENGTH = 1.0
 """Frame widths; that of a common dash camera."""

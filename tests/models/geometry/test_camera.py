@@ -8,13 +8,13 @@ import pytest
 from tests.street_scenes import BUILDING, CAR, CLASSES, ROAD, SKY, TREE, drive, geometries, maps, plain_street
 from vidgen.media import labels
 from vidgen.media.frames import open_source
-from vidgen.media.geometry import chamfer, cleaning, depth, odometry
-from vidgen.media.geometry.camera import CameraStep, Rotation
-from vidgen.media.geometry.coordinates import transformed
-from vidgen.media.geometry.egomotion import EgoMotion
-from vidgen.media.geometry.least_squares import Belief, cauchy_weights
 from vidgen.media.imaging.motion import fine_flow
 from vidgen.media.label_roles import Role, role_of, roles_of
+from vidgen.models.geometry import chamfer, cleaning, depth, odometry
+from vidgen.models.geometry.camera import CameraStep, Rotation
+from vidgen.models.geometry.coordinates import transformed
+from vidgen.models.geometry.egomotion import EgoMotion
+from vidgen.models.geometry.least_squares import Belief, cauchy_weights
 
 ROLES = roles_of(CLASSES)
 CENTER = np.array([0.5, 0.25])

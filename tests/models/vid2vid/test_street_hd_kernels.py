@@ -20,7 +20,7 @@ from vidgen.models.kernels.loops import Kernel
 def test_diverged_values_are_no_wrong_indices_and_no_formula_is_widened(tmp_path):
     environment = os.environ | {"NUMBA_BOUNDSCHECK": "1", "NUMBA_CACHE_DIR": str(tmp_path), "VIDGEN_KERNELS": "1"}
     done = subprocess.run([sys.executable, __file__], env=environment, capture_output=True, text=True)
-    assert set(done.stdout.split()) == {f"_{name}:0" for name in ("count", "sum", "choose", "draw", "shade", "pack", "blend")}, (
+    assert set(done.stdout.split()) == {f"_{name}:0" for name in ("count", "sum", "choose", "draw", "shade", "pack", "warp")}, (
         done.stderr
     )
 

@@ -122,6 +122,21 @@ def test_each_paint_colors_its_own_car_from_the_first_frame(model):
     assert np.abs(painted - plain)[:, 126:156, 150:180].max() <= 1
 
 
+def test_of_two_paints_for_one_car_the_later_option_counts(model):
+    labels, (column, row) = with_a_car()
+    paints, covered = (f"{column},{row}@2=#ff0000", f"{column},{row}=#00ff00"), []
+    frames = drawn(model, *[labels] * 3, paints=paints, on_covered_paint=covered.append)
+    assert (frames[-1][labels == CAR].mean(0).argmax(), covered) == (1, [paints[0]])
+
+
+def test_a_paint_covers_the_box_of_a_truck(model):
+    labels = empty_street()
+    labels[84:176, 190:260] = TABLE.names.index("truck")
+    plain, painted = (drawn(model, *[labels] * 2, paints=paints)[-1, 100:140, 205:245] for paints in ((), ("225,120=yellow",)))
+    assert np.ptp(plain.mean((0, 1))) < 30
+    assert painted[..., :2].mean() > painted[..., 2].mean() + 60
+
+
 def test_the_sky_leaves_no_bright_rim_at_night(model, scenes):
     *_, frame = drawn(model, *(scene.labels for scene in scenes[:3]), light="night")
     is_sky = (scenes[2].labels == SKY).view(np.uint8)

@@ -394,7 +394,8 @@ class Model:
         options = options or Options()
         self._check_smoothing(options)
         self._check_look_ahead(inputs, options)
-        chosen = {name: value for name, value in vars(options).items() if name not in ("smoothing", "look_ahead_seconds")}
+        of_whole_video = ("smoothing", "look_ahead_seconds", "on_covered_paint")
+        chosen = {name: value for name, value in vars(options).items() if name not in of_whole_video}
         chosen["table"] = self.label_reader(options.table, inputs.main)
         session = self.session(inputs.main.size, **chosen)
         session.is_unrounded = isinstance(inputs.main, WorkingSource)

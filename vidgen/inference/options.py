@@ -33,6 +33,7 @@ class Options:
         paints: for street-hd, the paints of single vehicles, such as "520,300=red" for the one at that pixel of the first frame, or
             "520,300@12=#203060" for frame 12. The vehicle has that paint from its first frame on.
         on_missed_paint: called with each of those that meets no vehicle. Without it, that is a `ConfigError`.
+        on_covered_paint: called with each of those whose vehicle gets a later one.
     """
 
     seed: int = 0
@@ -51,6 +52,7 @@ class Options:
     camera_height: float | None = None
     paints: tuple[str, ...] = ()
     on_missed_paint: Callable[[str], None] | None = None
+    on_covered_paint: Callable[[str], None] | None = None
 
 
 _OF_BOTH = ("light", "weather", "look_ahead", "fps", "annotations")

@@ -398,7 +398,9 @@ def crowd(count):
     """Objects of all styles, many of which overlap or leave the frame."""
     boxes = (torch.rand(count, 4) - torch.tensor([0.5, 0.5, -0.1, -0.1])) * torch.tensor([1.0, 0.3, 0.5, 0.3])
     styles = torch.randint(len(catalog.STYLE_KINDS), (count,))
-    return object_coordinates.Objects(styles, 6 * torch.rand(count), boxes, torch.rand(count, 3), torch.rand(count, 2))
+    return object_coordinates.Objects(
+        styles, 6 * torch.rand(count), boxes, torch.rand(count, 3), torch.rand(count, 2), torch.ones(count, 3)
+    )
 
 
 @pytest.mark.long

@@ -97,7 +97,7 @@ class NetworkModel(Model):
         seconds = self._look_ahead(inputs, options) or 0.0
         session = self._start(inputs.main.size, options, float(inputs.main.frame_rate), inputs, with_canvases=with_canvases)
         if session.strokes:
-            session.strokes = _from_first_frames(session, inputs, seconds)
+            session.strokes = _from_first_frames(session, inputs, seconds, options.on_covered_paint)
             session.reset()
         steps = list(session_steps(session, inputs, self.preview, options.smoothing, seconds))
         if with_canvases:
@@ -131,8 +131,12 @@ class NetworkModel(Model):
         return {**super()._details(inputs, options), **{name: value for name, value in chosen.items() if value is not None}}
 
 
-def _from_first_frames(session: NetworkSession, inputs: Inputs, look_ahead_seconds: float) -> list[Stroke]:
+def _from_first_frames(
+    session: NetworkSession, inputs: Inputs, look_ahead_seconds: float, on_covered: Callable[[str], None] | None
+) -> list[Stroke]:
     """Follow the tracks up to the last stroke, and move each stroke to the frame in which the track of its vehicle begins.
+
+    Of several strokes on one vehicle, the last in their order stays, whichever frames they point at.
 
     Raises:
         ConfigError: a stroke meets no vehicle.
@@ -143,7 +147,7 @@ def _from_first_frames(session: NetworkSession, inputs: Inputs, look_ahead_secon
     last = max((stroke.frame for stroke in strokes), default=0)
     conditions = (arrays for _, arrays in conditions_of(session, inputs))
     births: dict[int, int] = {}
-    found = []
+    found: dict[Stroke, tuple[int, int]] = {}
     with (
         closing(session.scenes(conditions, look_ahead_seconds, float(inputs.main.frame_rate))) as scenes,
         progress.task("finding the vehicles to paint", last + 1) as update,
@@ -154,6 +158,10 @@ def _from_first_frames(session: NetworkSession, inputs: Inputs, look_ahead_secon
             if scene.painted is not None:
                 check_hits(strokes, number, scene.report)
                 own = zip((stroke for stroke in strokes if stroke.frame == number), scene.painted[0].long().tolist(), strict=True)
-                found += [stroke._replace(frame=births[identity], identity=identity) for stroke, identity in own if identity >= 0]
+                found |= {stroke: (births[identity], identity) for stroke, identity in own if identity >= 0}
             update(number + 1)
-    return found
+    latest = {found[stroke]: stroke for stroke in strokes if stroke in found}
+    if on_covered is not None:
+        for stroke in found.keys() - latest.values():
+            on_covered(stroke.text)
+    return [stroke._replace(frame=birth, identity=identity) for (birth, identity), stroke in latest.items()]

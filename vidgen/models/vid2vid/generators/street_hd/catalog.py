@@ -149,6 +149,7 @@ class Kind(NamedTuple):
         width: of the texture of each style, in texels.
         is_round: whether that texture is wrapped around the object, with its rear in the middle. Otherwise it shows one side.
         is_thin: whether it has tubes and tires that are narrower than a cell of its crop.
+        has_panels: whether much of it is white in any usual paint. A paint that the user chooses covers that too.
     """
 
     name: str
@@ -157,14 +158,15 @@ class Kind(NamedTuple):
     width: int
     is_round: bool = False
     is_thin: bool = False
+    has_panels: bool = False
 
 
 CHART_HEIGHT = 160
 KINDS = (
     Kind("car", Family.VEHICLE, 5, 768, is_round=True),
     Kind("van", Family.VEHICLE, 1, 640, is_round=True),
-    Kind("truck", Family.VEHICLE, 1, 512, is_round=True),
-    Kind("bus", Family.VEHICLE, 1, 896, is_round=True),
+    Kind("truck", Family.VEHICLE, 1, 512, is_round=True, has_panels=True),
+    Kind("bus", Family.VEHICLE, 1, 896, is_round=True, has_panels=True),
     Kind("pedestrian", Family.FIGURE, 8, 128, is_round=True),
     Kind("cyclist", Family.FIGURE, 2, 192, is_thin=True),
     Kind("motorcyclist", Family.FIGURE, 1, 192),

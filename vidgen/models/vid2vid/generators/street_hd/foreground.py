@@ -130,12 +130,14 @@ def objects_of(confirmed: ConfirmedTracks, chances: Tensor) -> Objects:
     usual = of_paint.new_tensor([PAINTS[name] for name in USUAL_PAINTS])[(len(USUAL_PAINTS) * of_paint).long()]
     swing = ((confirmed.stride - _STRIDING[0]) / (_STRIDING[1] - _STRIDING[0])).clamp(0, 1)
     phase = math.tau * (confirmed.phase + of_paint[:, None])
+    is_tinted = confirmed.paint[:, 3:] * confirmed.kind @ of_style.new_tensor([[kind.has_panels] for kind in KINDS])
     return Objects(
         style=(first + count * of_style).long(),
         view=torch.atan2(confirmed.view[:, 1], confirmed.view[:, 0]),
         box=torch.cat([confirmed.box[:, :2], confirmed.box[:, 2:].exp()], dim=1),
         paint=torch.lerp(usual, confirmed.paint[:, :3], confirmed.paint[:, 3:]),
         gait=swing * torch.cat([phase.cos(), phase.sin()], dim=1),
+        tint=1 + is_tinted * (confirmed.paint[:, :3] / max(PAINTS["white"]) - 1),
     )
 
 

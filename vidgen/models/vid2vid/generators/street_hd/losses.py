@@ -179,7 +179,8 @@ def _object_losses(geometry: Geometry, truth: Truth) -> Losses:
 
 def objects_of(truth: Truth) -> Objects:
     """Return the objects of N object crops."""
-    return Objects(truth["object_style"], truth["pose"][:, 0], truth["pose"][:, 1:], truth["paint"], truth["gait"])
+    pose, paint = truth["pose"], truth["paint"]
+    return Objects(truth["object_style"], pose[:, 0], pose[:, 1:], paint, truth["gait"], tint=torch.ones_like(paint))
 
 
 def object_crop_losses(crops: Crops, textures: Textures, truth: Truth) -> Losses:
@@ -199,7 +200,7 @@ def object_crop_losses(crops: Crops, textures: Textures, truth: Truth) -> Losses
         for name, channels in (("places", 2), ("colors", 3))
     )
     texels = textures.finest(objects.style[:, None].expand_as(across), across + turn_of(objects)[:, None], down)
-    drawn = shaded(texels, objects.paint.T[..., None], found.gain, found.sheen)
+    drawn = shaded(texels, objects.paint.T[..., None], objects.tint.T[..., None], found.gain, found.sheen)
     return {
         "places": 40 * (found.across - across).abs().mean() + 20 * (found.down - down).abs().mean(),
         "edges": _mean_where((crops.distance - distance.clamp(-8, 8)).abs(), edge_weights),

@@ -14,7 +14,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from vidgen.models.kernels.formulas import Values, jitable
+from vidgen.models.kernels.formulas import Values, clamp, jitable
 from vidgen.models.networks import planes
 from vidgen.models.networks.optional import OptionalConv2d
 from vidgen.models.vid2vid.generators.street_hd import grids
@@ -41,6 +41,7 @@ class Objects(NamedTuple):
         box: [M,4], its middle and its sides on the cylinder.
         paint: [M,3], see `catalog.PAINTS`.
         gait: [M,2], of a figure, the cosine and the sine of the phase of its steps, times their swing.
+        tint: [M,3], the factors on its white panels, such as the box of a truck, which its texture does not paint.
     """
 
     style: Tensor
@@ -48,6 +49,7 @@ class Objects(NamedTuple):
     box: Tensor
     paint: Tensor
     gait: Tensor
+    tint: Tensor
 
 
 class Crops(NamedTuple):
@@ -133,15 +135,17 @@ def turn_of(objects: Objects) -> Tensor:
     return objects.view / math.tau * of_kinds(objects.style, [kind.is_round for kind in KINDS])
 
 
-def shaded(texels: Tensor, paint: Tensor, gain: Tensor, sheen: Tensor) -> Tensor:
-    """Return colors [3,...] in -1..1, given texels [4,...], a paint [3,...] and the light [...] of `Crops`."""
-    return lit_texel(texels[:3], texels[3:], paint, gain, sheen)
+def shaded(texels: Tensor, paint: Tensor, tint: Tensor, gain: Tensor, sheen: Tensor) -> Tensor:
+    """Return colors [3,...] in -1..1, given texels [4,...], a paint and a tint [3,...], and the light [...] of `Crops`."""
+    return lit_texel(texels[:3], texels[3:], paint, tint, gain, sheen)
 
 
 @jitable
-def lit_texel(color: Values, painted: Values, paint: Values, gain: Values, sheen: Values) -> Values:
+def lit_texel(color: Values, painted: Values, paint: Values, tint: Values, gain: Values, sheen: Values) -> Values:
     """Do the same for a texel's color, and the share of it that takes the paint."""
-    return (color + UNTRAINED_LEVEL + 2.0 * paint * painted) * gain + (sheen - 1.0)
+    level = color + UNTRAINED_LEVEL  # from 0 to 2
+    panel = level * clamp(2.0 * level - 1.0, 0.0, 1.0)  # tires and windows are darker
+    return (level + (tint - 1.0) * panel + 2.0 * paint * painted) * gain + (sheen - 1.0)
 
 
 def of_kinds(styles: Tensor, values: list[bool]) -> Tensor:

@@ -29,5 +29,5 @@ def _of_each_style(network: ObjectCoordinateNetwork) -> Tensor:
     """Return the maps [C,len(STYLE_KINDS),*CROP_SIZE] of all styles in some pose."""
     styles = torch.arange(len(STYLE_KINDS), device=network.styles.weight.device)
     ones = network.styles.weight.new_ones(len(styles), 4)
-    objects = Objects(styles, view=ones[:, 0], box=ones, paint=ones[:, :3], gait=ones[:, :2])
+    objects = Objects(styles, view=ones[:, 0], box=ones, paint=ones[:, :3], gait=ones[:, :2], tint=ones[:, :3])
     return torch.stack(network(objects, ones.new_zeros(len(styles), 1, *CROP_SIZE)))

@@ -52,6 +52,7 @@ class _Objects(NamedTuple):
     boxes: Any
     regions: Any
     paints: Any
+    tints: Any
     motions: Any
     opacity: Any
     cell_px: Any
@@ -101,6 +102,7 @@ def covered(textures: Textures, sheet: Sheet, surfaces: Tensor, image: Tensor, f
         boxes=sheet.objects.box,
         regions=textures.regions.T[sheet.objects.style],
         paints=sheet.objects.paint,
+        tints=sheet.objects.tint,
         motions=width * sheet.motions,
         opacity=sheet.opacity,
         cell_px=sheet.cell_px,
@@ -190,9 +192,9 @@ def _paint(mipmaps: Mipmaps, objects: _Objects, owner: int, block: _Block) -> No
         covers[0, pixel], covers[1, pixel] = opacity * cover, opacity * with_shadow
     colors = lookups.colors
     for channel in range(3):
-        paint = objects.paints[owner, channel]
+        paint, tint = objects.paints[owner, channel], objects.tints[owner, channel]
         for pixel in range(_NUM_PIXELS):
-            color = lit_texel(colors[channel, pixel], colors[3, pixel], paint, fields[_GAIN, pixel], fields[_SHEEN, pixel])
+            color = lit_texel(colors[channel, pixel], colors[3, pixel], paint, tint, fields[_GAIN, pixel], fields[_SHEEN, pixel])
             colors[channel, pixel] = premultiplied(color, covers[0, pixel])
 
 

@@ -27,7 +27,7 @@ from vidgen.app.pages.privacy import FolderFilter, settings_without_folders
 from vidgen.errors import ConfigError, InputError, printable
 from vidgen.evaluation.compare import compare_reports, distance_from_best, is_contest
 from vidgen.evaluation.metrics.score import METRICS, RENAMED, Score, base_of
-from vidgen.evaluation.ranking import formula_conflict, rate_remark
+from vidgen.evaluation.ranking import BETTER, VideoRanking, formula_conflict, rate_remark
 from vidgen.evaluation.report import INSPECTED_SCORES, MOTION, ROLES, STEADINESS, Difference, MetricValue, Provenance, Report
 from vidgen.evaluation.sentences import answer, remedy
 from vidgen.media import images, paths
@@ -204,7 +204,10 @@ class _Measured:
     def values(self) -> dict[str, Any]:
         """Values for the text of the template."""
         keys = sorted({key for item in self.scored for key in item.report.metrics}, key=_table_order)
+        has_one_engine = len({item.provenance.flow for item in self.scored}) == 1  # sizes and lengths may differ, as in `evaluate`
+        ranking = VideoRanking.of({item.name: item.report for item in self.scored}, rank_by=self.rank_by)
         return {
+            "winner": ranking.conclusion() if len(self.scored) > 1 and has_one_engine and self.rank_by in BETTER else None,
             "outputs": [self._card(item) for item in self.scored],
             "ranking": self._ranking() if len(self.scored) > 1 and not self.differences else [],
             "rank_by": self.rank_by,

@@ -252,11 +252,11 @@ def test_an_archive_that_is_no_project_is_refused_and_writes_nothing(
 
 
 @pytest.mark.long
-def test_consecutive_frames_are_one_video() -> None:
+def test_consecutive_frames_are_one_video(plain_street: Path) -> None:
     from vidgen.app.studio.drawing import DrawOptions, Renderer, _Request
     from vidgen.inference.model import Model
 
-    renderer = Renderer(Model.load("street-world"))
+    renderer = Renderer(Model.load(plain_street))
     maps = [np.full((64, 128), 255, np.uint8) for _ in range(3)]
     for time, ids in enumerate(maps):
         ids[:40], ids[40:], ids[30:50, 20 + 8 * time : 60 + 8 * time] = 0, 1, 2

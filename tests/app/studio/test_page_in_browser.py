@@ -467,7 +467,7 @@ def test_another_included_model_draws_what_the_camera_sees(tmp_path: Path) -> No
         chromium.open(f"{address}/#:draw")
         chromium.wait("!document.getElementById('picture').hidden")
         chromium.ask("models.value = ':flowers', models.onchange()")
-        chromium.wait("!document.getElementById('camera').hidden")
+        chromium.wait("!document.getElementById('camera').hidden && document.getElementById('picture').naturalWidth === 320")
         chromium.ask("document.getElementById('camera').click()")
         chromium.wait("document.getElementById('picture').naturalWidth === 640")
         chromium.ask("document.getElementById('camera').click()")

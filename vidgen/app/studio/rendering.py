@@ -31,8 +31,8 @@ from vidgen.system.durable.places import fingerprint
 _HEAD = struct.Struct("<IIHHHH")
 """A message from the canvas: number, frame in the clip plus 1 (0 for none), x, y, width, height; then the ids of that rectangle."""
 
-_EXAMPLES = {INCLUDED: "street.png", "flowers": "daisy.png"}
-_STREETS = ("street-hd", STREET)
+_EXAMPLES = {"flowers": "daisy.png"}
+_STREETS = (INCLUDED, STREET)
 _MAX_SIDE = 4096
 _LARGEST_REFERENCE, _NUM_REFERENCES = 1024, 8
 
@@ -65,13 +65,12 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         table, draws = renderer.table, renderer.model.table is None
         height, width = first_map(project).shape
         included = {f":{name}": name for name in (*_STREETS, "flowers") if Path(name) != studio.model}
-        is_own_offered = not project or studio.model != Path(INCLUDED)
         return {
             "classes": [{"name": name, "color": color} for name, color in zip(table.names, table.colors, strict=True)],
             "width": width,
             "height": height,
             "brush": {"id": int(draws), "size": 3 if draws else 16},
-            "models": ({"": studio.model.stem} if is_own_offered else {}) | included,
+            "models": {"": studio.model.stem} | included,
         }
 
     @app.get("/api/first/map")

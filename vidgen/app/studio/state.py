@@ -18,7 +18,7 @@ from vidgen.models.weights.checkpoints import shipped
 from vidgen.system import progress
 from vidgen.system.tasks import Task
 
-INCLUDED = "street-world"
+INCLUDED = "street-hd"
 """The included model of the start page."""
 
 _MAX_CLIPS, _MAX_RENDERERS, _MAX_EDITORS = 12, 5, 3
@@ -56,6 +56,10 @@ class Studio:
         """An open clip; reopened when its file changes. Each reader has its own, so that none has to seek because of another."""
         with self._lock:
             return self._clips(path, kind, version_of(path), reader)
+
+    def close_clips(self) -> None:
+        """Windows cannot delete the files that they hold open."""
+        self._clips.cache_clear()
 
     def clip_of(self, project: Project) -> Clip:
         """The project's clip.

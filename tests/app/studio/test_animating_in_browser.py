@@ -12,6 +12,7 @@ from tests.app.studio.test_page_in_browser import draw, shown
 from tests.chromium import until
 from vidgen.animation.cinemagraph.contents import PhotoContents
 from vidgen.animation.cinemagraph.regions import RegionKind
+from vidgen.app.studio.edits import Arrows
 from vidgen.media import images
 
 pytestmark = pytest.mark.browser
@@ -112,9 +113,25 @@ def test_a_part_that_is_painted_nearer_moves_as_near_things_do(user, tmp_path, m
         assert growth[20:55].mean() > max(1, 1.5 * growth[95:140].mean())
 
 
-def test_a_complaint_names_no_parameter(user, lantern):
+def test_an_arrow_that_steers_nothing_is_taken_back(user, lantern):
     draw(user.page, (0.8, 0.2), (0.95, 0.2))
+    assert user.complaint().startswith("The arrow was taken back.")
     assert user.complaint().endswith("for an arrow to steer (click on what should move, or brush over it)")
+    user.looks("arrow-taken-back")
+    assert len(user.save("photo-001.mp4")) == 72
+    assert Arrows.read(user.projects / "photo" / "arrows.json").arrows == []
+
+
+def test_a_stored_arrow_that_steers_nothing_blocks_nothing_and_can_be_cleared(user, lantern):
+    (user.projects / "photo" / "arrows.json").write_text('{"arrows": [[200, 18, 30, 0]]}')
+    user.reload()
+    user.sees("missing.textContent.startsWith('An arrow is left out')", "animate")
+    user.save("photo-001.mp4")
+    assert "--arrow" not in user.text("#command")
+    user.click("nav [data-mode=animate]")
+    user.sees("missing.textContent", "animate")
+    user.click("#clear")
+    user.sees("!missing.textContent", "animate")
 
 
 @pytest.fixture
@@ -144,3 +161,4 @@ def test_steam_is_added_by_a_click_and_a_lake_is_no_street(user, boat, monkeypat
     user.looks("photo-steam")
     user.click("#path [value=drive]")
     assert "found no street to drive into" in user.complaint()
+    assert user.text("#path [aria-pressed=true]") == "Auto"

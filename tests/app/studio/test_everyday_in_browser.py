@@ -10,7 +10,7 @@ import pytest
 from tests.app.studio import test_jobs_in_browser
 from tests.app.studio.test_jobs import flickering
 from tests.app.studio.test_page_in_browser import draw, floor, reach, saved
-from tests.chromium import is_downloaded, until
+from tests.chromium import until
 from tests.evaluation.metrics import test_letterbox
 from tests.media.test_planning import video
 from tests.media_clips import smooth_frames, write_clip
@@ -94,12 +94,14 @@ def test_videos_of_different_rates_are_ranked_as_by_the_command_and_saved(user, 
     assert user.text("#winner") == rank_videos(clips, strides=(1,)).conclusion()
     assert user.text("#winner").startswith("slow is steadier")
     user.looks("ranking-rates")
-    for button, name in (("#save-table", "2-videos-scores.csv"), ("#save-report", "2-videos-report.html")):
+    for button, name in (("#save-table", "fast, slow-scores.csv"), ("#save-report", "fast, slow-report.html")):
         user.click(button)
-        until(lambda name=name: is_downloaded(user.downloads / name))
-    rows = csv.DictReader((user.downloads / "2-videos-scores.csv").read_text().splitlines())
+        user.file(name)
+    rows = csv.DictReader(user.file("fast, slow-scores.csv").read_text().splitlines())
     assert "".join(f"{row['video']}{float(row['steadiness']):.0f}" for row in rows) == user.text("#ranks")
-    assert "data:video/" in (user.downloads / "2-videos-report.html").read_text()
+    report = user.file("fast, slow-report.html").read_text()
+    assert "data:video/" in report
+    assert "slow is steadier" in report.partition("</header>")[0]
 
 
 def test_depth_is_not_judged_until_its_kind_and_its_footage_are_known(user, tmp_path):
@@ -141,7 +143,7 @@ def test_a_refused_loss_can_be_accepted_and_its_error_goes_with_its_project(user
         user.click("#save")
         return user.complaint()
 
-    assert refused().endswith("clip.mkv: films/001.mp4 would lose its further video track")
+    assert refused().endswith("clip.mkv: 001.mp4 would lose its further video track")
     user.click("#home")
     user.click("#projects .delete")
     user.sees("!projects.children.length", "start")

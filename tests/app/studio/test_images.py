@@ -56,7 +56,7 @@ def test_wrong_forms_start_nothing(studio: str) -> None:
 
     png = images.encode_png(smooth_frames(1)[0])
     name = json.loads(ask(studio, "api/pictures?name=My%20lake.png", data=png, method="POST")[2])["id"]
-    assert name == "my-lake.png"
+    assert name == "My lake.png"
     assert start("sample") == (400, "Image: choose an image")
     assert start("sample", image="../../secret.png")[0] == 400
     assert start("sample", image=name, num_samples=0)[0] == 400

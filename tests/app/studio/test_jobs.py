@@ -132,7 +132,7 @@ def test_a_folder_of_maps_is_one_clip_in_the_order_of_its_numbers(client: Client
 def test_videos_of_one_name_stay_apart_and_within_their_project(client: Client, folder: Path, tmp_path: Path) -> None:
     clip = write_clip(tmp_path / "clip.mkv", smooth_frames(2))
     project = dropped(client, {"a/<b>.mkv": clip, "../../b/<b>.mkv": clip})
-    assert [reel["title"] for reel in project["reels"]] == ["a _b_", "_ _ b _b_"]
+    assert [reel["title"] for reel in project["reels"]] == ["a <b>", ".. .. b <b>"]
     assert len(list((folder / project["id"] / "videos").iterdir())) == 2
 
 
@@ -382,7 +382,7 @@ def test_a_switch_stills_the_wind_in_the_preview_and_in_the_command(
     assert [group["name"] for group in draft["groups"]] == ["sky", "wind"]
     project = finish(client, name, "loop")
     assert project["job"]["result"]["description"] == draft["description"]
-    assert {"--mask", "--strength", "1:1"} <= set(assert_command_makes(project["reels"][-1], folder / name))
+    assert {"--mask", "--motion", "1:1"} <= set(assert_command_makes(project["reels"][-1], folder / name))
     left = round(draft["window"][0] * PHOTO.shape[1])
     first = frames_of(folder / name / "films" / "001.mp4")[0]
     assert np.abs(first[-20:].astype(int) - PHOTO[-20:, left : left + len(PHOTO)]).mean() < 8

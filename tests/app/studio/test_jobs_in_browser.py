@@ -140,7 +140,7 @@ def test_the_street_example_shows_its_first_frame_while_the_rest_is_made(user: U
     assert shown(user.page, 0.3, 0.97) == pytest.approx((128, 64, 128), abs=8)  # the road's label
     assert np.ptp(shown(user.page, 0.5, 0.97)) < 40  # asphalt
     user.looks("street")
-    assert user.save("street-001.mp4", WITH_EXAMPLE).shape == (48, 360, 640, 3)
+    assert user.save("Street-001.mp4", WITH_EXAMPLE).shape == (48, 360, 640, 3)
     assert user.text("#command").startswith("vidgen translate street-hd ")
 
 
@@ -247,7 +247,7 @@ def test_the_flicker_example_shows_its_findings_and_is_fixed(user: User) -> None
     assert after > before + 10
     assert user.page.ask("!wiper.hidden && wiper.textContent === 'BeforeAfter'")
     user.looks("check-fixed")
-    assert len(user.save("drive-001.mp4", WITH_EXAMPLE)) == 48
+    assert len(user.save("Drive-001.mp4", WITH_EXAMPLE)) == 48
     user.click("#ranks button:last-child")
     user.sees("findings.textContent.includes('Boiling')", "check")
     road = shown(user.page, 0.5, 0.95)
@@ -267,7 +267,7 @@ def test_dropped_videos_are_ranked_and_the_worse_is_fixed(user: User, tmp_path: 
     user.click("#ranks button:last-child")
     user.click("#fix")
     user.sees("score.querySelector('.earlier')", "check")
-    assert np.diff(user.save("2-videos-001.mp4", WITH_FILE).mean(axis=(1, 2, 3))).std() < 3
+    assert np.diff(user.save("_b_shaky, calm-001.mp4", WITH_FILE).mean(axis=(1, 2, 3))).std() < 3
 
 
 def test_a_dropped_pair_is_learned_and_applied_to_another_clip(user: User, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -283,7 +283,7 @@ def test_a_dropped_pair_is_learned_and_applied_to_another_clip(user: User, tmp_p
     user.drop(write_clip(tmp_path / "other.mkv", [frame // 2 for frame in other]), on="#another-clip")
     user.sees("command.textContent.includes('other.mkv')", "learn")
     user.looks("learned")
-    assert user.save("2-videos-002.mp4").mean() == pytest.approx(np.mean(other), abs=10)
+    assert user.save("clean, input-002.mp4").mean() == pytest.approx(np.mean(other), abs=10)
 
 
 def test_the_walker_of_the_example_is_removed(user: User) -> None:
@@ -291,7 +291,7 @@ def test_the_walker_of_the_example_is_removed(user: User) -> None:
     user.sees("!object.disabled && objects.textContent === 'walker'", "edit")
     user.looks("edit")
     user.click("#remove")
-    edited = user.save("walker-001.mp4", WITH_EXAMPLE).astype(int)
+    edited = user.save("Walker-001.mp4", WITH_EXAMPLE).astype(int)
     reach(user.page, "result")
     is_walker = frames_of(EXAMPLES / "walker.labels.mkv", "labels") == 1
     blueness = edited[..., 2] - edited[..., 0]
@@ -327,7 +327,7 @@ def test_the_photo_example_shows_what_moves_and_loops(user: User) -> None:
     user.looks("photo")
     user.click("#aspect [value='9:16']")
     user.sees("aspect.querySelector('[aria-pressed=true]').value", "animate")
-    frames = user.save("lake-001.mp4", WITH_EXAMPLE)
+    frames = user.save("Lake-001.mp4", WITH_EXAMPLE)
     assert frames.shape[:2] == (72, 720)
     assert frames.shape[2] == pytest.approx(405, abs=1)
     assert np.abs(frames[0, :100].astype(int) - frames[30, :100]).mean() > 1
@@ -385,5 +385,5 @@ def test_a_generated_drive_opens_as_a_street(user: User) -> None:
 def test_the_drawing_card_paints_with_the_street_model(user: User) -> None:
     user.click("#commands button")
     user.sees("!picture.hidden && picture.naturalWidth === 640", "draw")
-    assert user.page.ask("models.value") == ":street-hd"
+    assert user.text("#models option:checked") == "street-hd"
     user.looks("draw")

@@ -38,6 +38,8 @@ def test_a_value_of_a_form_is_refused_in_a_sentence():
     [
         ("train longer", "no (train longer)", False),
         ("add --at 3s", "no", False),
+        ("if they belong together, add `set` data.is_checked=false", "no", False),
+        ("if they belong together, add --set data.is_checked=false", "no", False),
         ("accept the loss with --allow-loss", "no", True),
         ("accept the loss with `allow_loss`", "no", True),
     ],

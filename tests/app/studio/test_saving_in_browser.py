@@ -132,7 +132,7 @@ def test_a_video_of_one_frame_is_listed_as_not_ranked(user, tmp_path):
     assert user.text("#ranks button:last-child") == "short–"
     user.looks("not-ranked")
     user.click("#save-table")
-    rows = csv.DictReader(user.file("3-videos-scores.csv").read_text().splitlines())
+    rows = csv.DictReader(user.file("calm, shaky, short-scores.csv").read_text().splitlines())
     assert [(row["video"], bool(row["steadiness"])) for row in rows] == [("calm", True), ("shaky", True), ("short", False)]
 
 

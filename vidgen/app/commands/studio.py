@@ -59,7 +59,7 @@ class Studio(Task):
             if self.clip is None or not (self.clip / "project.json").is_file():
                 raise InputError("`render`: needs the folder of a project in place of CLIP, such as ~/vidgen-studio/drive")
             return
-        if self.clip is None or self._is_model or self.clip.suffix.lower() == ".zip":
+        if self.clip is None or self._is_model or self.clip.suffix.lower() == ".zip" or (self.clip / "project.json").is_file():
             return
         if kind_of(self.clip) not in ("a video", "an image", "a folder of images") and not self._holds_videos:
             raise InputError(

@@ -6,7 +6,7 @@ import tempfile
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 from typing import Annotated, Any
@@ -37,6 +37,7 @@ from vidgen.app.studio.drafts import Draft
 from vidgen.app.studio.edits import Arrows
 from vidgen.app.studio.jobs import Job
 from vidgen.app.studio.loops import BRUSHES, GROUPS, Loop
+from vidgen.app.studio.messages import describe_failure
 from vidgen.app.studio.projects import UNKNOWN, Clip, Project, read_map
 from vidgen.app.studio.pulling import Pulling
 from vidgen.app.studio.results import Word, decimal, new_result, option
@@ -51,6 +52,7 @@ _PREVIEW_SIDE, _PREVIEW_STEP = 640, 2
 """Pixels of the longer side, and frames of the loop for each one shown: a preview should take about a second."""
 _ARROW_FRAMES = 4 * FRAME_RATE
 """A drawn arrow is the distance covered in this many frames."""
+_Arrow = tuple[float, float, float, float]
 
 
 def add_routes(app: FastAPI, studio: Studio) -> None:
@@ -58,19 +60,23 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
     latest: dict[str, Pulling] = {}  # of the project whose draft was made last
 
     def planned(name: str, side: int = _PREVIEW_SIDE) -> _Plan:
+        """The plan at some size, without the arrows that the preview cannot follow."""
         project = studio.projects.get(name)
-        return _Plan(project, _photo(studio.clip_of(project), side), Loop.read(project.loop))
+        clip, arrows = studio.clip_of(project), tuple(Arrows.read(project.arrows).arrows)
+        plan = _Plan(project, _photo(clip, min(_PREVIEW_SIDE, max(clip.size))), Loop.read(project.loop), arrows).without_strays()
+        photo = _photo(clip, min(side, max(clip.size)))
+        return plan if photo is plan.photo else replace(plan, photo=photo)
 
     @app.post("/api/projects/{name}/loop/draft")
     def draft(name: str) -> dict[str, Any]:
         """The loop as a small reel, and a reel of one frame that shows what moves.
 
         `window` is what the loop's shape keeps: left, top, right and bottom, in shares of the photo. `groups` can be switched off,
-        `things` can be pulled, and `gifs` can be saved.
+        `things` can be pulled, and `gifs` can be saved. `strays` are the arrows that are left out, each with the reason.
         """
         with studio.waiting():
             plan = planned(name)
-            motion, photo = plan.motion(), plan.photo.small
+            motion, photo = plan.motion, plan.photo.small
             loop = Draft(photo.size, FRAME_RATE / _PREVIEW_STEP, len(range(0, plan.loop.num_frames, _PREVIEW_STEP)))
             renderer, framing = plan.renderer(motion), plan.framing(motion)
             for frame in plan.frames(renderer, _PREVIEW_STEP):
@@ -87,6 +93,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
                 "groups": _groups(motion.regions, plan.loop),
                 "window": plan.window(framing),
                 "things": pulling.describe(),
+                "strays": plan.strays,
                 "gifs": loop_gifs.offers(pair, max(photo.size), max(plan.photo.original.size), plan.loop.num_frames),
                 "note": plan.note() or " ".join(f"{note.replace('`', '')}." for note in motion.notes) or None,
             }
@@ -109,7 +116,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         """Frames in which one of the draft's things is pulled from side to side."""
         if (pulling := latest.get(name)) is None:
             plan = planned(name)
-            pulling = Pulling(plan.renderer(plan.motion()), plan.photo.small.size)
+            pulling = Pulling(plan.renderer(plan.motion), plan.photo.small.size)
         return pulling.poses(index, time)
 
     @app.get("/api/projects/{name}/loop/gif")
@@ -117,7 +124,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         """The loop at one of the sizes that its draft offers."""
         with studio.waiting():
             plan = planned(name, max(side, _PREVIEW_SIDE))
-            motion = plan.motion()
+            motion = plan.motion
             framing = plan.framing(motion)
             framing = Framing(framing.window, loop_gifs.scaled(framing.size, side / max(plan.photo.small.size)))
             return Response(loop_gifs.encode_gif(map(framing.of, plan.frames(plan.renderer(motion)))), media_type="image/gif")
@@ -125,16 +132,20 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
     @app.post("/api/projects/{name}/loop")
     def save(name: str) -> dict[str, Any]:
         project = studio.projects.get(name)
-        clip = studio.clip_of(project)
-        content, loop = project.content(), Loop.read(project.loop)
+        clip, content = studio.clip_of(project), project.content()
 
         def work(job: Job) -> None:
-            with (
-                _in_plain_words(),
-                new_result(project, job, "loop", before="clip" if loop.aspect is None else None, content=content) as (out, record),
-            ):
-                plan = _Plan(project, _photo(clip, largest_side(clip.size)), loop)
-                job.call([*record(["animate", clip.path, "--loop", *plan.options(out), "-o"]), out])
+            """Do what the command does, but in this process, whose networks are loaded and may have seen the photo."""
+            plan = planned(name, largest_side(clip.size))
+            before = "clip" if plan.loop.aspect is None else None
+            with _in_plain_words(), new_result(project, job, "loop", before=before, content=content) as (out, record):
+                command = record(["animate", clip.path, "--loop", *plan.options(out), "-o"])
+                if plan.loop.like is not None:
+                    job.call([*command, out])
+                    return
+                frames = map(plan.framing(plan.motion).of, plan.frames(plan.renderer(plan.motion)))
+                Animation(frames, Fraction(FRAME_RATE), [], plan.loop.num_frames).save(out)
+                job.result = {"description": plan.motion.description}
 
         return studio.jobs.start(project.id, "film", work)
 
@@ -173,12 +184,36 @@ class _Plan:
     """The steering of a project's photo, for the preview and as options.
 
     Clicks and words are options of their own. Once the user brushes or switches something off, all that moves becomes a mask.
+
+    Attributes:
+        arrows: as they were drawn.
+        strays: further ones that cannot be followed, each with the reason.
     """
 
     project: Project
     photo: _Photo
     loop: Loop
+    arrows: tuple[_Arrow, ...]
+    strays: tuple[tuple[_Arrow, str], ...] = ()
 
+    def without_strays(self) -> _Plan:
+        """Leave out each arrow that is refused beside the earlier ones."""
+        if not self.arrows or self.loop.like is not None or self._refusal() is None:
+            return self
+        plan = replace(self, arrows=())
+        for arrow in self.arrows:
+            tried = replace(plan, arrows=(*plan.arrows, arrow))
+            plan = tried if (reason := tried._refusal()) is None else replace(plan, strays=(*plan.strays, (arrow, reason)))
+        return plan
+
+    def _refusal(self) -> str | None:
+        try:
+            _ = self.motion
+        except (InputError, ConfigError) as error:
+            return describe_failure(error)
+        return None
+
+    @functools.cached_property
     def motion(self) -> PhotoMotion:
         """Raises `NothingFoundError` if nothing moves."""
         loop, photo = self.loop, self.photo
@@ -262,7 +297,7 @@ class _Plan:
             options += [("arrow", "{},{}:{},{}".format(*map(decimal, arrow))) for arrow in self._arrows()]
             options += [("motion-of", f"{name}:{decimal(factor)}") for name, factor in loop.factors.items()]
             camera = self._camera()
-            changed = {"camera": camera != "auto" and camera, "strength": loop.strength != 1 and decimal(loop.strength)}
+            changed = {"camera": camera != "auto" and camera, "motion": loop.strength != 1 and decimal(loop.strength)}
         else:
             options.append(("like", self.project.file(loop.like)))
         changed |= {"num-frames": loop.num_frames != NUM_FRAMES and loop.num_frames, "aspect": loop.aspect, "weather": loop.weather}
@@ -307,11 +342,8 @@ class _Plan:
             raise NothingFoundError("nothing moves; turn on a kind of motion, brush over what should move, or move the camera")
         return to_colors(resize_regions(regions, original.size))
 
-    def _arrows(self) -> list[tuple[float, float, float, float]]:
-        return [
-            (x, y, round(dx / _ARROW_FRAMES, 3), round(dy / _ARROW_FRAMES, 3))
-            for x, y, dx, dy in Arrows.read(self.project.arrows).arrows
-        ]
+    def _arrows(self) -> list[_Arrow]:
+        return [(x, y, round(dx / _ARROW_FRAMES, 3), round(dy / _ARROW_FRAMES, 3)) for x, y, dx, dy in self.arrows]
 
 
 def _groups(regions: np.ndarray, loop: Loop) -> list[dict[str, Any]]:

@@ -150,7 +150,11 @@ def _add_projects(app: FastAPI, studio: Studio) -> None:
     def describe_project(name: str) -> dict[str, Any]:
         project = studio.projects.get(name)
         details = project.details()
-        described: dict[str, Any] = {"id": project.id, **details.model_dump(exclude={"format", "trained", "saved"})}
+        described: dict[str, Any] = {
+            "id": project.id,
+            "stem": project.stem,
+            **details.model_dump(exclude={"format", "trained", "saved"}),
+        }
         if project.clip is not None:
             clip = studio.clip_of(project)
             height, width = canvas_size(clip.size)

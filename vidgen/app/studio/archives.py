@@ -8,9 +8,10 @@ import re
 import time
 import zipfile
 import zlib
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 
+from vidgen.app.studio.names import PLAIN
 from vidgen.errors import InputError
 from vidgen.system import durable
 
@@ -18,8 +19,7 @@ SUFFIX = ".zip"
 MAX_BYTES = 32 * 2**30
 _MAX_FILES = 20_000
 _PART = 1 << 20
-_NAME = re.compile(r"(?!.*\.\.)[\w][\w .+-]*(/[\w][\w .+-]*)*")
-"""Relative names without `..`, hidden files and backslashes."""
+_NAME = re.compile(f"{PLAIN}(/{PLAIN})*")
 _METADATA = re.compile(r"(^|/)(__MACOSX/|\.[^./])")
 """What file managers add to a folder or an archive."""
 _RECORD = re.compile(r"(?!run/checkpoints/).*\.json")
@@ -76,6 +76,22 @@ def _with_relative_paths(record: bytes, project_id: str) -> bytes:
     return re.sub(folder.encode(), b"", record)
 
 
+def by_place[Entry](named: Mapping[str, Entry], holder: str) -> dict[str, Entry]:
+    """Name the entries of an archive or a folder by their paths within the one project that it holds.
+
+    Raises:
+        InputError: it holds none or several, or a name leads elsewhere.
+    """
+    roots = [name.removesuffix("project.json") for name in named if name.rpartition("/")[2] == "project.json"]
+    if len(roots) != 1:
+        raise InputError(f"{holder} holds several projects" if roots else f"{holder} is not a project of the studio")
+    places = {name.removeprefix(roots[0]): entry for name, entry in named.items() if not name.endswith("/")}
+    entries = {name: entry for name, entry in places.items() if not _METADATA.search(name)}
+    if (wrong := next((name for name in entries if not _NAME.fullmatch(name)), None)) is not None:
+        raise InputError(f"{holder} holds a file that is not part of a project: {wrong[:80]!r}")
+    return entries
+
+
 def unpack(archive: Path, folder: Path) -> None:
     """Write the files of an archive into an empty folder, with their times. It may have been unpacked and zipped again.
 
@@ -85,18 +101,7 @@ def unpack(archive: Path, folder: Path) -> None:
     """
     try:
         with zipfile.ZipFile(archive) as opened:
-            named = {entry.filename.replace("\\", "/"): entry for entry in opened.infolist()}
-            roots = [name.removesuffix("project.json") for name in named if name.rpartition("/")[2] == "project.json"]
-            if len(roots) != 1:
-                raise InputError("the archive holds several projects" if roots else "the archive is not a project of the studio")
-            entries = {
-                name.removeprefix(roots[0]): entry
-                for name, entry in named.items()
-                if not (name.endswith("/") or _METADATA.search(name))
-            }
-            wrong = next((name for name in entries if not _NAME.fullmatch(name)), None)
-            if wrong is not None:
-                raise InputError(f"the archive holds a file that is not part of a project: {wrong[:80]!r}")
+            entries = by_place({entry.filename.replace("\\", "/"): entry for entry in opened.infolist()}, "the archive")
             if len(entries) > _MAX_FILES or sum(entry.file_size for entry in entries.values()) > MAX_BYTES:
                 raise InputError(f"the archive is larger than {MAX_BYTES >> 30} GiB or has more than {_MAX_FILES} files")
             for name, entry in entries.items():

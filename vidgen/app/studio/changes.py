@@ -21,6 +21,7 @@ from vidgen.system import durable
 from vidgen.training.plan import Request, plan
 from vidgen.training.survey import survey
 from vidgen.training.survey.doubts import refuse_faults
+from vidgen.training.survey.names import direction_of
 from vidgen.training.survey.pair_checks import check_pairs
 from vidgen.training.survey.pairs import pair_of_videos
 
@@ -65,12 +66,14 @@ class Change(Document):
 
     @classmethod
     def of(cls, project: Project) -> Change:
-        """Return the stored change. Without one, it leads from the first of two videos to the second."""
+        """Return the stored change. Without one, it leads between two videos as their names say, or else from the first."""
         if project.change.is_file():
             return cls.read(project.change)
-        if len(project.details().videos) == 2:
-            return cls(source="video-1", target="video-2", is_guessed=True)
-        return cls()
+        if len(names := project.details().videos) != 2:
+            return cls()
+        direction = direction_of(names[0], names[1])
+        change = cls(source="video-1", target="video-2", is_guessed=direction is None)
+        return change.swapped() if direction is not None and direction.source == names[1] else change
 
     def swapped(self) -> Change:
         """Return the change in the other direction."""

@@ -58,7 +58,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
     def make_variation(name: str, body: Variation) -> dict[str, Any]:
         """Make one with a new seed; the clip is learned only once."""
         project = studio.projects.get(name)
-        seed = max((int(result.id) for result in results_of(project)), default=0)
+        seed = max([project.details().last_deleted, *(int(result.id) for result in results_of(project))])
         return start(
             project, "variation", body, [*option("method", body.method), *option("vary", body.vary), *option("seed", seed)]
         )

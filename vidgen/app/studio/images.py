@@ -10,6 +10,7 @@ from fastapi.concurrency import run_in_threadpool
 from fastapi.responses import FileResponse
 
 from vidgen.app.studio.forms import checked_fields, command_line, form_of
+from vidgen.app.studio.names import PLAIN, portable, portable_file
 from vidgen.app.studio.projects import check_clip_name
 from vidgen.app.studio.state import Studio
 from vidgen.app.studio.uploads import received
@@ -22,7 +23,7 @@ from vidgen.system.tasks import ClipTask
 FOLDER = "pictures"
 """Within the folder of the projects: `in/` has the images that people gave, `out/` the results."""
 
-_NAME = re.compile(r"[a-z0-9-]{1,80}\.[a-z0-9]{1,5}")
+_NAME = re.compile(PLAIN)
 _NUM_SHOWN = 12
 
 
@@ -43,16 +44,15 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
     async def add_picture(request: Request, name: str) -> dict[str, str]:
         """Keep an image or a clip for a command."""
         check_clip_name(name)
-        stem = re.sub(r"[^a-z0-9]+", "-", Path(name).stem.lower()).strip("-")[:40] or "picture"
 
         def add(uploaded: Path) -> str:
             open_source(uploaded).read(0, 1)
             given.mkdir(parents=True, exist_ok=True)
-            with durable.replacing(target := places.free(given / f"{stem}{uploaded.suffix}")) as temporary:
+            with durable.replacing(target := places.free(given / uploaded.name)) as temporary:
                 shutil.copyfile(uploaded, temporary)
             return target.name
 
-        async with received(request, stem + Path(name).suffix.lower()) as uploaded:
+        async with received(request, portable_file(name)) as uploaded:
             return {"id": await run_in_threadpool(add, uploaded)}
 
     @app.post("/api/commands/{name}")
@@ -74,7 +74,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
             raise InputError(f"{missing}: choose an image")
         results.mkdir(parents=True, exist_ok=True)
         source, is_clip = Path(next(iter(files.values()))[0]), issubclass(kind, ClipTask)
-        out = places.free(results / (f"{source.stem}-{name}"[:70] + (".mp4" if is_clip else ".png")))
+        out = places.free(results / (portable(f"{source.stem}-{name}") + (".mp4" if is_clip else ".png")))
         paths = {word: tuple(found) if is_clip and fields[word]["is_main"] else Path(found[0]) for word, found in files.items()}
         task = kind(**options | paths, out=out)
         task.check()

@@ -1,22 +1,24 @@
 """Routes that turn what is dropped on the page, or an included example, into a project."""
 
-import re
+import os
 import shutil
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from importlib import resources
-from pathlib import Path
-from typing import Any, NamedTuple
+from pathlib import Path, PurePosixPath
+from typing import Any, Literal, NamedTuple
 
 from fastapi import FastAPI, Request
 from fastapi.concurrency import run_in_threadpool
 from fastapi.responses import FileResponse
+from pydantic import ValidationError
 
 from vidgen.app.studio import archives
 from vidgen.app.studio.changes import are_corrected_frames, named_change
 from vidgen.app.studio.learning import change_to
 from vidgen.app.studio.loops import Loop
-from vidgen.app.studio.projects import Clip, PaintClass, Project, Projects, check_clip_name, copy_file
+from vidgen.app.studio.names import portable, portable_file
+from vidgen.app.studio.projects import Clip, Details, PaintClass, Project, Projects, check_clip_name, copy_file
 from vidgen.app.studio.recognition import recognize_kind, shows_drive
 from vidgen.app.studio.state import Studio
 from vidgen.app.studio.uploads import Upload, received, received_files, without_side_files
@@ -26,7 +28,7 @@ from vidgen.evaluation.copies import without_copies
 from vidgen.media import images
 from vidgen.media.frames import open_source
 from vidgen.media.labels import LabelTable
-from vidgen.media.paths import few, list_folder
+from vidgen.media.paths import comparable, few, list_folder
 from vidgen.media.places import table_path
 from vidgen.media.sampling import spread_over
 from vidgen.system import durable
@@ -95,6 +97,17 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         async with received_files(request) as uploads:
             return {"id": await run_in_threadpool(_keep, project, without_side_files(uploads))}
 
+    @app.post("/api/projects/{name}/reading")
+    def set_reading(name: str, kind: Literal["footage", "drive", "maps"]) -> dict[str, Any]:
+        """Overrule what the clip was recognized as."""
+        project = studio.projects.get(name)
+        studio.jobs.check_idle(project.id)
+        has_maps = kind == "maps"
+        Clip(studio.clip_of(project).path, kind="maps" if has_maps else "pictures").frame(0)
+        kinds = project.details().kinds | {"clip": "labels" if has_maps else "pictures"}
+        project.update(has_maps=has_maps, is_drive=kind == "drive", label_encoding=None, note=None, kinds=kinds)
+        return {}
+
     @app.post("/api/projects/{name}/drive")
     def look_for_drive(name: str) -> dict[str, Any]:
         """Whether the clip is a drive; null if the network that can tell is missing."""
@@ -131,19 +144,28 @@ def add_example(projects: Projects, example: ExampleProject) -> Project:
 
 def add_path(projects: Projects, path: Path) -> Project:
     """A project of a file or a folder of this machine, with the label table beside it."""
-    files = list(filter(Path.is_file, list_folder(path))) if path.is_dir() else [path]
-    uploads = [Upload(file, file.name, path.absolute().name if path.is_dir() else "") for file in files]
-    if (table := table_path(path)).is_file():
-        uploads.append(Upload(table, table.name, ""))
-    return add_dropped(projects, uploads)
+    path = Path(os.path.abspath(path))
+    if _is_project_file(path / "project.json"):
+        if path.parent.resolve() == projects.folder.resolve():
+            return projects.get(path.name)
+        files = list(path.rglob("*"))
+    else:
+        files = [*(list_folder(path) if path.is_dir() else [path]), table_path(path)]
+    return add_dropped(
+        projects, [Upload(file, PurePosixPath(*file.relative_to(path.parent).parts)) for file in files if file.is_file()]
+    )
 
 
 def add_dropped(projects: Projects, uploads: Sequence[Upload]) -> Project:
-    """A project of a file, of the frames in a folder, or of several videos. Label maps may bring their table and instance maps.
+    """A project of a file, of the frames in a folder, of several videos, or of an unzipped backup.
+
+    Label maps may bring their table and instance maps.
 
     Raises:
         InputError: there is nothing to open, or the files do not belong together.
     """
+    if (found := next((one for one in uploads if one.name == "project.json" and _is_project_file(one.path)), None)) is not None:
+        return _add_unzipped(projects, found.place.parent.name, uploads)
     if (corrected := _add_clip_with_corrected_frames(projects, uploads)) is not None:
         return corrected
     uploads = without_side_files(uploads)
@@ -174,6 +196,24 @@ def add_dropped(projects: Projects, uploads: Sequence[Upload]) -> Project:
             return project
         shutil.rmtree(project.folder)
     return _add_videos(projects, videos)
+
+
+def _is_project_file(path: Path) -> bool:
+    """Other programs have a `project.json` too."""
+    try:
+        details = Details.model_validate_json(path.read_bytes())
+    except OSError, ValidationError:
+        return False
+    return bool(details.clip or details.videos)
+
+
+def _add_unzipped(projects: Projects, name: str, uploads: Sequence[Upload]) -> Project:
+    files = archives.by_place({str(one.place): one.path for one in uploads}, "the folder")
+    with projects.creating(name) as project:
+        for place, file in files.items():
+            copy_file(file, project.folder / place)
+        project.check_clip()
+    return project
 
 
 def _add_clip_with_corrected_frames(projects: Projects, uploads: Sequence[Upload]) -> Project | None:
@@ -224,7 +264,6 @@ def _copy_frames(stills: Sequence[Upload], folder: Path) -> None:
     folders = sorted({one.folder for one in stills})
     if len(folders) > 1:
         raise InputError(f"the images are in {len(folders)} folders, such as {folders[-1]}; drop the folder of one clip")
-    folder.mkdir(parents=True)
     for one, name in zip(stills, _distinct_names(stills), strict=True):
         copy_file(one.path, folder / name)
 
@@ -240,7 +279,6 @@ def _add_videos(projects: Projects, videos: Sequence[Upload]) -> Project:
         raise InputError(f"got {len(videos)} videos; the studio ranks up to {MAX_VIDEOS} (use 'vidgen evaluate' for more)")
     names = _distinct_names(videos)
     with projects.creating(f"{len(videos)} videos") as project:
-        (project.folder / "videos").mkdir()
         for one, name in zip(videos, names, strict=True):
             copy_file(one.path, project.folder / "videos" / name)
             Clip(project.folder / "videos" / name).frame(0)
@@ -248,26 +286,29 @@ def _add_videos(projects: Projects, videos: Sequence[Upload]) -> Project:
         for copy in {*names} - {clip.name for clip in clips}:
             (project.folder / "videos" / copy).unlink()
         kinds = {f"video-{number}": "labels" for number, clip in enumerate(clips, 1) if recognize_kind(clip) == "labels"}
-        title = few([clip.stem for clip in clips], 3)[:200]
-        project.update(name=title, videos=[clip.name for clip in clips], kinds=kinds)
+        given = dict(zip(names, _distinct_titles(videos), strict=True))
+        titles = [Path(given[clip.name]).stem for clip in clips]
+        project.update(name=few(titles, 3)[:200], videos=[clip.name for clip in clips], titles=titles, kinds=kinds)
         if (change := named_change(project)) is not None:
             change.save(project)
     return project
 
 
 def _distinct_names(uploads: Sequence[Upload]) -> list[str]:
-    """File names that any system and any backup can hold; with their folder or a number, if that is needed to tell them apart."""
-    plain = [_portable(one.name) for one in uploads]
-    with_folders = [_portable(f"{one.folder} {one.name}") for one in uploads]
-    for names in (plain, with_folders):
-        if len({name.casefold() for name in names}) == len(names):
-            return names
-    return [f"{number} {name}" for number, name in enumerate(plain, 1)]
+    """The names of their copies; with a number, if that is needed to tell them apart."""
+    names = list(map(portable_file, _distinct_titles(uploads)))
+    return names if _are_distinct(names) else [f"{number} {name}" for number, name in enumerate(names, 1)]
 
 
-def _portable(name: str) -> str:
-    stem = re.sub(r"[^\w +-]+", "_", Path(name).stem).lstrip(" +-")[-80:].strip(" +-")
-    return f"{stem or 'file'}{Path(name).suffix.lower()}"
+def _distinct_titles(uploads: Sequence[Upload]) -> list[str]:
+    """Their names; with their folders, if that is needed to tell them apart."""
+    names = [one.name for one in uploads]
+    return names if _are_distinct(names) else [f"{one.folder} {one.name}".lstrip() for one in uploads]
+
+
+def _are_distinct(names: Sequence[str]) -> bool:
+    """Also on a disk that ignores case and Unicode forms."""
+    return len({comparable(name).casefold() for name in names}) == len(names)
 
 
 def _keep(project: Project, uploads: Sequence[Upload]) -> str:
@@ -281,10 +322,10 @@ def _keep(project: Project, uploads: Sequence[Upload]) -> str:
     folder.mkdir()
     try:
         if len(stills) > 1:
-            _copy_frames(stills, kept := folder / _portable(f"{stills[0].folder or 'images'}.folder").removesuffix(".folder"))
+            _copy_frames(stills, kept := folder / portable(stills[0].folder or "images"))
         else:
             (only,) = stills or videos
-            copy_file(only.path, kept := folder / _portable(only.name))
+            copy_file(only.path, kept := folder / portable_file(only.name))
         Clip(kept).frame(0)
     except BaseException:
         shutil.rmtree(folder, ignore_errors=True)

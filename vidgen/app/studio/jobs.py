@@ -3,6 +3,7 @@
 import json
 import logging
 import os
+import secrets
 import subprocess
 import sys
 import tempfile
@@ -47,6 +48,7 @@ class Job:
     """
 
     kind: str
+    id: str = field(default_factory=lambda: secrets.token_hex(8))
     process: subprocess.Popen[str] | None = None
     started: float = field(default_factory=time.monotonic)
     state: State = "running"
@@ -68,6 +70,7 @@ class Job:
     def describe(self) -> dict[str, Any]:
         """The job as JSON for the page."""
         return {
+            "id": self.id,
             "kind": self.kind,
             "state": self.state,
             "seconds": round(time.monotonic() - self.started, 1),
@@ -208,7 +211,7 @@ class Jobs:
             if not isinstance(error, VidgenError | OSError):
                 log.exception("the job %s failed", job.kind)
             job.has_refused_loss = is_refused_loss(error) and not job.allows_loss
-            job.error, job.state = describe_failure(error, self._folder / project), "failed"
+            job.error, job.state = describe_failure(error, self._folder), "failed"
         finally:
             job.draft = None
 

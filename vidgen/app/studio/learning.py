@@ -62,11 +62,11 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
             try:
                 found = _examined(project, change)
             except VidgenError as error:
-                return described | {"problem": _with_short_names(describe_failure(error), project)}
+                return described | {"problem": describe_failure(error, studio.projects.folder)}
         doubts = [*[_GUESSED] * change.is_guessed, *found.doubts]
         return described | {
-            "reasons": [_with_short_names(_RECIPE.sub("", reason), project) for reason in found.reasons],
-            "doubts": [_with_short_names(doubt, project) for doubt in doubts],
+            "reasons": [project.with_given_names(_RECIPE.sub("", reason)) for reason in found.reasons],
+            "doubts": [project.with_given_names(doubt) for doubt in doubts],
             "sides": found.sides and [studio.drafts.keep(side).describe() for side in found.sides],
             "is_stopped": _run_folder(project, change).exists(),
             "command": shell_line(_training_command(project, change)),
@@ -79,10 +79,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         studio.jobs.check_idle(project.id)
         with project.trying(body.file), studio.waiting():
             change = change_to(project, body.file, studio.clip_of(project).num_frames)
-            try:
-                _examined(project, change)
-            except VidgenError as error:
-                raise InputError(_with_short_names(describe_failure(error), project)) from error
+            _examined(project, change)
             change.with_models_of(Change.of(project)).save(project)
         return {}
 
@@ -115,7 +112,8 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         project = studio.projects.get(name)
         learned = _learned(project)
         studio.jobs.check_idle(project.id)
-        reel = add_clip(project, body.file)
+        with project.trying(body.file):
+            reel = add_clip(project, body.file)
         return studio.jobs.start(project.id, "apply", lambda job: _apply(studio, project, job, learned, reel))
 
     @app.get("/api/projects/{name}/change/model")
@@ -248,9 +246,3 @@ def _file(path: Path, media_type: str) -> FileResponse:
     if not path.is_file():
         raise InputError(f"{path.name}: no such file in this project")
     return FileResponse(path, media_type=media_type)
-
-
-def _with_short_names(text: str, project: Project) -> str:
-    """Name files as the user dropped them, without the folders of the project."""
-    folders = re.compile(re.escape(str(project.folder)) + r"([/\\](videos|files[/\\]\d+|\.\.))*[/\\](clip\b(?![ +-]))?")
-    return folders.sub(lambda found: project.details().name if found[3] else "", text)

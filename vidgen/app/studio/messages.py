@@ -1,30 +1,34 @@
 """Errors in the words of the page, which has fields and buttons instead of parameters and flags."""
 
-import os
 import re
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
+from vidgen.app.studio.projects import Project
 from vidgen.errors import VidgenError
 
 _SCRATCH_FOLDER = re.compile(r"\.scratch\.[\w-]+\.part[/\\]")
 _REFUSED_VALUE = re.compile(r"`(?P<name>\w+)` (?P<value>.*?): (?:Input|String|List|Tuple|Value|Dictionary) should (?P<rule>.*)")
 """How a task reports what pydantic has refused."""
-_OPTION_IN_HINT = re.compile(r"(?<![\w-])--?[a-z]|`allow_")
+_OPTION_IN_HINT = re.compile(r"(?<![\w-])--?[a-z]|`allow_|`set`|\w=\w")
 _PARAMETER = re.compile(r"`(\w+)`")
 _MAX_SHOWN = 40
 
 
 def describe_failure(error: Exception, folder: Path | None = None) -> str:
-    """An error as shown on the page, with paths relative to `folder`, and with its hint unless that needs an option."""
+    """An error as shown on the page, without the projects' `folder`, and with its hint unless that needs an option."""
     text = str(error) or type(error).__name__
     if refused := _REFUSED_VALUE.match(text):
         return _refusal(**refused.groupdict())
     if (hint := _hint_of(error)) and not _OPTION_IN_HINT.search(hint):
         text = f"{text} ({hint})"
     text = _PARAMETER.sub(lambda found: found[1].replace("_", " "), text)
-    return text if folder is None else _SCRATCH_FOLDER.sub("", text.replace(f"{folder}{os.sep}", ""))
+    text = _SCRATCH_FOLDER.sub("", text)
+    if folder is not None:
+        for name in set(re.findall(rf"{re.escape(str(folder))}[/\\]([a-z0-9-]+)[/\\]", text)):
+            text = Project(folder / name).with_given_names(text)
+    return text
 
 
 def is_refused_loss(error: Exception) -> bool:

@@ -4,6 +4,7 @@ from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, Literal
+from urllib.parse import quote
 
 from fastapi import FastAPI
 from fastapi.responses import FileResponse, Response, StreamingResponse
@@ -161,7 +162,7 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
     def export(name: str) -> StreamingResponse:
         """The whole project as one file."""
         project = studio.projects.get(name)
-        headers = {"Content-Disposition": f'attachment; filename="{project.id}{archives.SUFFIX}"'}
+        headers = {"Content-Disposition": f"attachment; filename*=utf-8''{quote(project.stem)}{archives.SUFFIX}"}
         return StreamingResponse(archives.packed(project.folder), media_type="application/zip", headers=headers)
 
 

@@ -2,7 +2,6 @@
 
 import hashlib
 import itertools
-import os
 import re
 import shutil
 import threading
@@ -19,6 +18,7 @@ import numpy as np
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from vidgen.app.studio import archives
+from vidgen.app.studio.names import PLAIN, portable
 from vidgen.app.studio.recognition import ColoredMaps, VideoKind, recognize_maps
 from vidgen.errors import InputError
 from vidgen.media import decoding, images
@@ -46,7 +46,7 @@ _UNFINISHED = ".vidgen-unfinished"
 _UPDATING = threading.Lock()
 _ID = re.compile(r"[a-z0-9][a-z0-9-]{0,63}")
 _SAVED = re.compile(r"\d+\.(mp4|mov|mkv)")
-_FILE_ID = re.compile(r"\d+/\w[\w +-]*(\.\w+)?")
+_FILE_ID = re.compile(rf"\d+/{PLAIN}")
 _FileName = Annotated[str, Field(pattern=r"^[^/\\:.][^/\\:]*$")]
 
 
@@ -96,6 +96,10 @@ class Details(BaseModel):
     """`Project.content` of the edits and loops that do not record their own."""
     videos: list[_FileName] = Field(default_factory=list)
     """Files in `videos/`, if several were dropped in place of one clip."""
+    titles: list[str] = Field(default_factory=list)
+    """Their names as they were dropped, which a file may be unable to have."""
+    last_deleted: int = Field(default=0, ge=0)
+    """The highest number of a deleted result. None is given twice, since results refer to each other."""
     further: list[str] = Field(default_factory=list)
     """The ids of the files that can be played: corrected clips, and clips that a change was applied to."""
     has_maps: bool = False
@@ -154,6 +158,20 @@ class Project:
         with _UPDATING:
             self.save(self.details().model_copy(update=changes))
 
+    @property
+    def stem(self) -> str:
+        """How the names of its downloads begin."""
+        return portable(self.details().name)
+
+    def with_given_names(self, text: str) -> str:
+        """Name the project's files in a message as the user dropped them, without its folders."""
+        folder = re.escape(str(self.folder))
+        text = re.sub(rf"(?<={folder}[/\\])(?:(?:files[/\\]\d+|videos)[/\\](?:\.\.[/\\])+)", "", text)
+        with suppress(InputError):
+            name = self.details().name
+            text = re.sub(rf"{folder}[/\\]clip\b", lambda _: name, text)
+        return re.sub(rf"{folder}[/\\]((videos|films|in|out|files[/\\]\d+)[/\\])?", "", text)
+
     def changed(self) -> float:
         """When it was last worked on, in seconds since the epoch."""
         times = []
@@ -189,9 +207,13 @@ class Project:
         if table is not None:
             copy_file(table, table_path(path))
         verdict = recognize_maps(path)
-        note = verdict.note and verdict.note.replace(f"{self.folder}{os.sep}", "")
-        self.update(clip=name, has_maps=verdict.has_maps, note=note)
-        Clip(path, kind=self.clip_kind).frame(0)
+        self.update(clip=name, has_maps=verdict.has_maps, note=verdict.note and self.with_given_names(verdict.note))
+        self.check_clip()
+
+    def check_clip(self) -> None:
+        """Raise `InputError` if it cannot be shown."""
+        if self.clip is not None:
+            Clip(self.clip, kind=self.clip_kind).frame(0)
 
     @property
     def files(self) -> Path:
@@ -300,7 +322,7 @@ class Project:
     def new_video(self, suffix: str = ".mp4") -> Path:
         """The path of the next video."""
         self.films.mkdir(exist_ok=True)
-        number = 1 + max((int(path.stem) for path in self.saved_files()), default=0)
+        number = 1 + max([self.details().last_deleted, *(int(path.stem) for path in self.saved_files())])
         while any(map(durable.holder, self.films.glob(f".{number:03d}.*.lock"))):  # by a command that outlived its studio
             number += 1
         path = self.films / f"{number:03d}{suffix}"
@@ -503,7 +525,9 @@ class Projects:
                 project.save(Details(name=name[:200], classes=_PALETTE))
                 yield project
             durable.operations.sync(project.folder)
-        except BaseException:
+        except BaseException as error:
+            if isinstance(error, InputError):
+                error.args = (project.with_given_names(str(error)),)
             shutil.rmtree(project.folder, ignore_errors=True)
             raise
 
@@ -524,8 +548,7 @@ class Projects:
             suffix = Path(name).suffix.lower()
             if suffix == archives.SUFFIX:
                 archives.unpack(clip, project.folder)
-                if project.clip is not None:
-                    Clip(project.clip, kind=project.clip_kind).frame(0)
+                project.check_clip()
             else:
                 copy_file(clip, project.folder / f"clip{suffix}")
                 project.adopt(f"clip{suffix}", table)
@@ -544,6 +567,7 @@ def copy_file(source: Path, target: Path) -> None:
         OutputError: it cannot be written.
     """
     try:
+        target.parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(source, target)
     except OSError as error:
         raise durable.describe_write_failure(error, target) from error

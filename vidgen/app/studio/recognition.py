@@ -9,7 +9,7 @@ from vidgen.errors import InputError, LossyLabelsError
 from vidgen.media import depth, labels
 from vidgen.media.frames import Frame, FrameSource, MappedSource, open_source
 from vidgen.media.imaging.conditions import resize_image
-from vidgen.media.imaging.label_maps import is_label_map
+from vidgen.media.imaging.label_maps import is_label_map, is_shaded
 from vidgen.media.label_colors import FootageError, UnknownColorError
 from vidgen.media.label_evidence import Reading, Regions
 from vidgen.media.label_recognition import LabelReader, UnknownIdsError, sample_frames, table_beside
@@ -42,6 +42,8 @@ def recognize_maps(path: Path) -> MapRecognition:
     has_table = table_beside(source) is not None
     if not has_table and all(frame.pixels.ndim == 2 and not is_label_map(frame.pixels, any_count=True) for frame in frames):
         return MapRecognition(False)  # the levels of gray footage are ids of some large table
+    if not has_table and frames[0].pixels.ndim == 2 and _is_photo_with_palette(path):
+        return MapRecognition(False)
     are_maps = has_table or all(frame.pixels.ndim == 2 and is_label_map(frame.pixels) for frame in frames)
     are_maps = are_maps or (len(frames) > 1 and frames[0].pixels.ndim == 2 and are_label_maps(path))  # masks of one object
     reader = LabelReader(STREET_TABLE)
@@ -60,6 +62,12 @@ def recognize_maps(path: Path) -> MapRecognition:
     if not are_maps:
         return MapRecognition(False)
     return MapRecognition(True, f"These label maps may show no street: {objection}. Check their table.")
+
+
+def _is_photo_with_palette(path: Path) -> bool:
+    """Its indices look like ids, but their colors lie close together where they meet."""
+    pixels = open_source(path).read(0, 1)[0].pixels
+    return bool(np.ptp(pixels, axis=2).any()) and is_shaded(pixels)
 
 
 def recognize_kind(path: Path) -> VideoKind | None:

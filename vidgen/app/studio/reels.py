@@ -7,6 +7,7 @@ A reel is named `clip`, `video-1` for the first of several videos, `file-1` for 
 import functools
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from itertools import zip_longest
 from pathlib import Path
 from typing import Any
 
@@ -49,7 +50,8 @@ def reels_of(project: Project) -> dict[str, Reel]:
     """By name: what the user gave, and then the results."""
     details = project.details()
     reels = {
-        f"video-{number}": Reel(Path(name).stem, project.folder / "videos" / name) for number, name in enumerate(details.videos, 1)
+        f"video-{number}": Reel(title or Path(name).stem, project.folder / "videos" / name)
+        for number, (name, title) in enumerate(zip_longest(details.videos, details.titles[: len(details.videos)]), 1)
     }
     if details.clip is not None:
         reels["clip"] = Reel(details.name, project.folder / details.clip, project.clip_kind)
@@ -150,6 +152,17 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
     def read_frame(name: str, reel: str, frame: int, small: bool = False) -> Response:
         found = find_reel(studio.projects.get(name), reel)
         return frame_response(studio.clip(found.path, found.kind, reader="thumbnails" if small else "player"), frame, small=small)
+
+    @app.delete("/api/projects/{name}/reels/{reel}")
+    def delete_result(name: str, reel: str) -> dict[str, Any]:
+        project = studio.projects.get(name)
+        studio.jobs.check_idle(project.id)
+        found = find_reel(project, reel)
+        if found.result is None:
+            raise InputError(f"{found.title}: is not a result")
+        studio.close_clips()
+        found.result.delete()
+        return {}
 
     @app.get("/api/drafts/{draft}")
     def read_draft(draft: str, frame: int) -> Response:

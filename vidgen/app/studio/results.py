@@ -95,7 +95,13 @@ class SavedResult:
 
     @property
     def download_name(self) -> str:
-        return f"{self.project.id}-{self.path.name}"
+        return f"{self.project.stem}-{self.path.name}"
+
+    def delete(self) -> None:
+        """Remove it with all files that were written with it."""
+        self.project.update(last_deleted=max(self.project.details().last_deleted, int(self.id)))
+        for file in (self.path, *self.project.films.glob(f"{self.id}.*"), *self.project.folder.glob(f"{self.id}.scores.json")):
+            durable.operations.remove(file)
 
     @property
     def command_line(self) -> str | None:
@@ -134,7 +140,7 @@ def suffix_for(footage: Path) -> str:
 @contextmanager
 def new_result(
     project: Project, job: Job, kind: ResultKind, suffix: str = ".mp4", **fields: Any
-) -> Iterator[tuple[Path, Callable[[Command], Command]]]:
+) -> Iterator[tuple[Path, Callable[..., Command]]]:
     """Make the next result of a project; its id becomes `video` in the result of the job.
 
     Args:
@@ -142,14 +148,16 @@ def new_result(
 
     Yields:
         the path to write, and a function that records the command, and returns it with the job's `consent`. Call it first, so that
-        no video is ever seen without it.
+        no video is ever seen without it. A later call may correct the command, and the fields by its keywords.
     """
     path = project.new_video(suffix)
 
-    def record(command: Command) -> Command:
+    def record(command: Command, **changes: Any) -> Command:
         command = [*command[:-1], *job.consent, command[-1]] if command and kind != "labels" else command
         words = [_relative(word, project) if isinstance(word, Path) else word for word in command]
-        durable.write_json(path.with_suffix(_RECORD_SUFFIX), ResultRecord(kind=kind, command=words, **fields).model_dump())
+        durable.write_json(
+            path.with_suffix(_RECORD_SUFFIX), ResultRecord(kind=kind, command=words, **fields | changes).model_dump()
+        )
         return command
 
     yield path, record

@@ -166,9 +166,10 @@ def _translate(
     words = [word for name, value in options.items() if value is not None for word in option(name, value)]
     paints = () if settings.model == STREET else tuple(paint.option for paint in settings.paints)
     missed: set[str] = set()
+    covered: set[str] = set()
 
     def command() -> list[str | Path]:
-        painting = [word for text in paints if text not in missed for word in option("paint", text)]
+        painting = [word for text in paints if text not in missed | covered for word in option("paint", text)]
         return ["translate", settings.model, maps, *words, *painting, *cut, "-o"]
 
     model = Model.load(settings.model, threads=studio.threads)
@@ -177,7 +178,13 @@ def _translate(
     inputs = model.open(maps, instances=given_instances, frames=frames, end=f"{num_frames}f" if cut else None)
     table = None if settings.label_encoding is None else labels.named(settings.label_encoding)
     chosen = Options(
-        seed=settings.seed, table=table, light=settings.light, weather=settings.weather, paints=paints, on_missed_paint=missed.add
+        seed=settings.seed,
+        table=table,
+        light=settings.light,
+        weather=settings.weather,
+        paints=paints,
+        on_missed_paint=missed.add,
+        on_covered_paint=covered.add,
     )
     translation = model.translate(inputs, options=chosen)
     draft = Draft(inputs.main.size, float(inputs.main.frame_rate), num_frames)
@@ -204,8 +211,9 @@ def _translate(
             annotation_format=annotation_format or (),
             on_frame=lambda frame: draft.add(frame.pixels),
         )
-        if missed:  # which the command would refuse
-            record(command())
+        if unseen := missed | covered:  # the page would list them as painted, and the command would refuse a miss
+            shown = [paint for paint in settings.paints if paint.option not in unseen]
+            record(command(), settings=settings.model_copy(update={"paints": shown}).model_dump())
         if annotations is not None:
             _write_archive(annotations, path.with_suffix(".annotations.zip"))
         with durable.replacing(path) as temporary:

@@ -22,11 +22,19 @@ _LIST = TypeAdapter(list[tuple[Annotated[str, Field(min_length=1, max_length=100
 
 
 class Upload(NamedTuple):
-    """One of several files: where it lies now, its name, and the folder that it was dropped in, if any."""
+    """One of several files: where it lies now, and its name with the folders that it was dropped in."""
 
     path: Path
-    name: str
-    folder: str
+    place: PurePosixPath
+
+    @property
+    def name(self) -> str:
+        return self.place.name
+
+    @property
+    def folder(self) -> str:
+        """The names of those folders as one; empty if there are none."""
+        return " ".join(self.place.parent.parts)
 
     @property
     def is_video(self) -> bool:
@@ -97,7 +105,7 @@ async def received_files(request: Request) -> AsyncIterator[list[Upload]]:
             path = folder / f"{number}{place.suffix if place.suffix.lower() in IMAGES else ''}"
             if await body.save(path, size) < size:
                 raise InputError("the upload is incomplete; drop the files again")
-            uploads.append(Upload(path, place.name, " ".join(place.parent.parts)))
+            uploads.append(Upload(path, place))
         if await body.has_more():
             raise InputError("the upload is longer than its declared file sizes; drop the files again")
         yield uploads

@@ -21,28 +21,43 @@ const MOORING = 0.1; // of the photo's width; a floating thing that is dragged f
 let draft = null; // the latest answer of the server
 let photo = null;
 let movement = "sway";
-let unproven = null; // the pointers before the latest one, until that has been found
+let fallback = null; // the settings to return to if the preview refuses the latest changes
+const fresh = new Set(); // arrows that no preview has followed yet
 
 const render = coalesced(async () => {
   const { ticket, project } = state;
   if (state.mode !== animate) return;
   if (project.loop.like) return showStill(); // a preview would have to learn the clip
-  const earlier = unproven;
-  unproven = null;
+  const [earlier, drawn] = [fallback, [...fresh]];
+  fallback = null;
   try {
-    const answer = await busy("Rendering the preview", post(route("loop/draft")));
+    const answer = await busy("Rendering the preview", saver.flush().then(() => post(`api/projects/${project.id}/loop/draft`)));
     if (ticket !== state.ticket || project.loop.like) return;
     draft = answer;
-    if ($("status").matches(".bad")) say("");
+    takeBackStrays(drawn);
     showSettings();
     await watch(draft.loop, draft.map, ["What moves", "Loop"]);
   } catch (error) {
     if (ticket !== state.ticket) return;
-    if (earlier && error instanceof Refusal) saveLoop({ ...project.loop, ...earlier }, showSettings);
+    if (earlier && error instanceof Refusal) saveLoop(earlier, render);
     else showStill();
     throw error;
   }
 });
+
+const isSame = (arrow, other) => String(arrow) === String(other);
+
+// A new arrow that steers nothing goes. An older one stays, since it may steer again once another change is undone.
+function takeBackStrays(drawn) {
+  for (const arrow of drawn) fresh.delete(arrow);
+  const refused = draft.strays.filter(([stray]) => drawn.some((arrow) => isSame(arrow, stray)));
+  if (!refused.length) return;
+  draft.strays = draft.strays.filter((stray) => !refused.includes(stray));
+  save(state.project.arrows.filter((arrow) => !refused.some(([stray]) => isSame(arrow, stray))));
+  const { history } = gesture;
+  if (history.done.at(-1)?.old === JSON.stringify(state.project.arrows)) history.done.pop();
+  say(`The arrow was taken back. ${capitalized(refused[0][1])}`, true);
+}
 
 // In place of a loop that cannot be made.
 function showStill() {
@@ -61,7 +76,8 @@ function showSettings() {
   const forget = make("button", { onclick: () => change({ like: null }), title: "Take it back" }, loop.like?.split("/")[1], make("small", {}, "✕"));
   $("liked").replaceChildren(...(loop.like ? [forget] : []));
   $("like").hidden = $("camera-path").hidden = $("strength").parentElement.hidden = Boolean(loop.like);
-  $("missing").textContent = capitalized(draft?.note ?? "");
+  const strays = (draft?.strays ?? []).map(([, reason]) => `An arrow is left out; click it to remove it. ${capitalized(reason)}.`);
+  $("missing").textContent = [capitalized(draft?.note ?? ""), ...strays].filter(Boolean).join(" ");
   const toggle = ({ name, color }) => {
     const onchange = ({ target }) => change({ off: [...loop.off.filter((other) => other !== name), ...(target.checked ? [] : [name])] });
     const checked = !loop.off.includes(name);
@@ -91,7 +107,7 @@ function showSettings() {
 }
 
 function gifButton({ side, width, height, weight }) {
-  const download = () => downloadMade(route(`loop/gif?side=${side}`), `${state.project.id}-${side}.gif`);
+  const download = () => downloadMade(route(`loop/gif?side=${side}`), `${state.project.stem}-${side}.gif`);
   const onclick = guarded(() => busy("Saving the GIF", confirmSaved().then(download)));
   return make("button", { onclick }, `${width} × ${height}`, make("small", {}, `about ${weight}`));
 }
@@ -102,11 +118,14 @@ function saveLoop(loop, saved) {
   showSettings();
 }
 
-const change = (changes) => saveLoop({ ...state.project.loop, ...changes }, render);
+// Settings that do not work are no fallback: several changes may be needed to mend them.
+function change(changes) {
+  if (draft?.loop) fallback ??= state.project.loop;
+  saveLoop({ ...state.project.loop, ...changes }, render);
+}
 
 function point(kind, pointer) {
-  const { words, clicks } = state.project.loop;
-  unproven ??= { words, clicks };
+  fallback ??= state.project.loop;
   change({ [kind]: [...state.project.loop[kind], { ...pointer, movement }] });
 }
 
@@ -155,11 +174,14 @@ const gesture = {
     this.pull = null;
     if (!this.ends) return;
     const [[a, b], { arrows, pixel }] = [this.ends, state.project];
+    const drawn = [a.x, a.y, b.x - a.x, b.y - a.y].map((value) => Math.trunc(value / pixel));
     this.ends = null;
     this.history.begin();
     if (view.isNear(a, b)) state.project.arrows = arrows.filter((arrow) => !touches(a, ends(arrow)));
-    else arrows.push([a.x, a.y, b.x - a.x, b.y - a.y].map((value) => Math.trunc(value / pixel)));
-    if (this.history.commit()) save(state.project.arrows);
+    else arrows.push(drawn);
+    if (!this.history.commit()) return;
+    fresh.add(drawn);
+    save(state.project.arrows);
   },
 };
 
@@ -175,9 +197,15 @@ export const animate = {
   },
   save: () => begin("loop"),
   canSave: () => !isWorking(),
+  clear() {
+    gesture.history.begin();
+    state.project.arrows = [];
+    if (gesture.history.commit()) save([]);
+  },
   enter() {
     gesture.history = new Snapshots(() => state.project.arrows, save);
-    draft = unproven = null;
+    draft = fallback = null;
+    fresh.clear();
     setClasses(BRUSHES, 1);
     markChoice($("movement"), movement);
     setWipe(30);

@@ -183,7 +183,7 @@ export const check = {
 };
 
 const takeFootage = async (files) => tell("footage", { file: await send(route("files"), files) });
-const saveScores = (file) => guarded(() => busy("Saving", downloadMade(route(`${file}?kind=${kindOf(chosen)}`), `${state.project.id}-${file}`)));
+const saveScores = (file) => guarded(() => busy("Saving", downloadMade(route(`${file}?kind=${kindOf(chosen)}`), `${state.project.stem}-${file}`)));
 
 onChoice($("kinds"), (kind) => tell(`checks/${chosen.id}/kind`, { kind }));
 $("footage").onclick = () => chooseFiles($("footage-file"), takeFootage);

@@ -1,7 +1,7 @@
 // Long-running work on the server, and its progress in the status bar.
 
 import { ask, post, read } from "./server.js";
-import { $, all, busy, capitalized, coalesced, guarded, say, sleep } from "./ui.js";
+import { $, all, busy, capitalized, coalesced, guarded, once, say, sleep } from "./ui.js";
 import { announce, confirmSaved, enter, isWorking, refresh, route, state } from "./workspace.js";
 
 const POLL_MS = 400;
@@ -52,8 +52,14 @@ export function progressOf({ kind, seconds, draft, progress: reported }) {
 export const stageOf = ({ what, seconds_left: left }) => `${what}${left ? `, ${duration(left)} left` : ""}`;
 
 const lost = (job) => ({ ...job, state: "failed", result: {}, draft: null, error: "The studio was restarted before the work was done." });
-const showFailure = (job, accept) => say(job.error, true, job.has_refused_loss && accept);
 const acceptLoss = () => begin("accept-loss");
+
+// Each failure is told once, unless it asks a question.
+function showFailure(job, accept) {
+  if (sessionStorage.getItem(job.id) && !job.has_refused_loss) return;
+  sessionStorage.setItem(job.id, "told");
+  say(job.error, true, job.has_refused_loss && accept);
+}
 
 // Shows a job until it ends or the user goes elsewhere. Returns whether it succeeded.
 export async function follow(job, { poll, stop, accept, isShown }) {
@@ -123,7 +129,7 @@ async function showSample() {
 }
 
 // Starts a job of the project, and returns while it runs.
-export const begin = guarded(async (path, json) => {
+export const begin = guarded(once(async (path, json) => {
   const { project } = state;
   const start = async () => {
     await confirmSaved();
@@ -132,7 +138,7 @@ export const begin = guarded(async (path, json) => {
     if (project === state.project) startFollowing();
   };
   await busy("Starting", start());
-});
+}));
 
 export async function stopJob() {
   if (isWorking()) await post(route("stop"));

@@ -135,7 +135,7 @@ const takeAnother = async (files) => begin("change/apply", { file: await send(ro
 
 addEventListener("updated", showControls);
 $("side-before").onclick = $("side-after").onclick = guarded(watchSides);
-$("model").onclick = guarded(() => download(route("change/model"), `${state.project.id}.safetensors`));
+$("model").onclick = guarded(() => download(route("change/model"), `${state.project.stem}.safetensors`));
 $("swap").onclick = guarded(() => post(route("change/swap")).then(() => load()));
 $("learn-change").onclick = () => begin("change/learn", { minutes: Number($("change-minutes").value) });
 $("corrected").onclick = () => choose($("corrected-file"), takeCorrected);

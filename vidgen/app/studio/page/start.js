@@ -5,13 +5,17 @@ import { choose, send, takeDrops } from "./files.js";
 import { showForm } from "./forms.js";
 import { follow } from "./jobs.js";
 import { ask, post, read } from "./server.js";
-import { $, capitalized, guarded, icon, make, say } from "./ui.js";
+import { $, capitalized, guarded, icon, make, once, say } from "./ui.js";
 import { enter, openProject, rename, state } from "./workspace.js";
 
 const TITLES = {
   "generate-drive": "Generate a drive", keyframes: "Restyle a clip", sample: "Make variations", paint: "Painting to photo", "super-resolve": "Upscale",
 };
 const DATE = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
+const POLL_MS = 1000;
+let listed = null; // the projects on the page, as JSON
+let nextLook = null;
+
 const card = (title, text, action) => make("button", { onclick: guarded(action) }, make("strong", {}, title), make("p", {}, text));
 
 function projectCard({ id, name, changed, error, busy, version }) {
@@ -28,7 +32,14 @@ function projectCard({ id, name, changed, error, busy, version }) {
   return make("div", {}, open, pencil, make("button", { className: "delete", title: "Delete the project", onclick: remove }, icon("trash")));
 }
 
-const showProjects = async () => $("projects").replaceChildren(...(await read("api/projects")).map(projectCard));
+// Asks again as long as one of them is busy.
+async function showProjects() {
+  const projects = await read("api/projects");
+  if (JSON.stringify(projects) !== listed) $("projects").replaceChildren(...projects.map(projectCard));
+  listed = JSON.stringify(projects);
+  clearTimeout(nextLook);
+  if (projects.some(({ busy }) => busy)) nextLook = setTimeout(guarded(() => state.mode === start && showProjects()), POLL_MS);
+}
 
 function commandCard(command) {
   const title = TITLES[command.name] ?? capitalized(command.name.replaceAll("-", " "));
@@ -36,7 +47,7 @@ function commandCard(command) {
 }
 
 function resultCard(name) {
-  const src = `api/pictures/${name}`;
+  const src = `api/pictures/${encodeURIComponent(name)}`;
   const shown = name.endsWith(".mp4") ? make("video", { src, muted: true, loop: true, autoplay: true }) : make("img", { src, alt: name });
   const onclick = guarded((event) => {
     event.preventDefault();
@@ -62,7 +73,7 @@ const showResults = guarded(async () => {
 export const start = {
   async enter() {
     const [commands] = await Promise.all([read("api/commands"), showProjects()]);
-    const draw = card("Draw with a model", "Paint a street or a sketch, and the image follows.", () => enter("draw", ":street-hd"));
+    const draw = card("Draw with a model", "Paint a street or a sketch, and the image follows.", () => enter("draw"));
     const drive = commands.find(({ name }) => name === "generate-drive");
     Object.assign($("generate"), { hidden: !drive, onclick: guarded(() => showForm(drive, TITLES[drive.name], showResults)) });
     $("commands").replaceChildren(draw, ...commands.filter((command) => command !== drive && command.name !== "animate").map(commandCard));
@@ -77,6 +88,5 @@ const open = async (files) => openProject(await send("api/drops", files));
 takeDrops($("dropzone"), open);
 $("choose").onclick = () => choose($("file"), open);
 $("choose-folder").onclick = () => choose($("folder"), open);
-for (const button of $("examples").children) {
-  button.onclick = guarded(async () => openProject((await post(`api/examples/${button.value}`)).id, button.dataset.opens));
-}
+const openExample = guarded(once(async (name, mode) => openProject((await post(`api/examples/${name}`)).id, mode)));
+for (const button of $("examples").children) button.onclick = () => openExample(button.value, button.dataset.opens);

@@ -20,6 +20,7 @@ let paint = "red";
 let clickedFrame = null; // is shown again once its car is painted
 let maps = null; // the id of the reel from which the street on the canvas is made
 let isRestarting = false;
+let lastClick = Promise.resolve();
 
 const streets = () => state.project.reels.filter(({ kind }) => kind === "street");
 const trialSeconds = () => TRIAL_SECONDS[state.project.has_maps ? "maps" : "drive"];
@@ -112,11 +113,13 @@ async function showDraft({ kind, draft }) {
 async function paintVehicle({ x, y }) {
   if (!maps) return;
   if (settings.model !== "street-hd") return say("To paint a car, choose the model street-hd.");
-  const click = { x: Math.floor(x), y: Math.floor(y), frame: state.time };
-  const places = await post(route(`reels/${maps}/vehicle`), click);
+  const [click, color] = [{ x: Math.floor(x), y: Math.floor(y), frame: state.time }, paint];
+  const path = route(`reels/${maps}/vehicle`);
+  lastClick = lastClick.catch(() => {}).then(() => post(path, click)); // in turn, since the later paint of a vehicle counts
+  const places = await lastClick;
   if (state.mode !== street) return;
   clickedFrame = click.frame;
-  await change({ paints: [...settings.paints, { color: paint, places }] });
+  await change({ paints: [...settings.paints.filter((one) => JSON.stringify(one.places) !== JSON.stringify(places)), { color, places }] });
 }
 
 // A click paints a vehicle, and a drag pans the enlarged frame.

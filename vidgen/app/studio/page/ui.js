@@ -46,6 +46,21 @@ export const guarded = (action) => async (...values) => {
   }
 };
 
+// Ignores a call while one with the same values runs, as the second click of a double click makes.
+export function once(action) {
+  const running = new Set();
+  return async (...values) => {
+    const key = JSON.stringify(values);
+    if (running.has(key)) return;
+    running.add(key);
+    try {
+      return await action(...values);
+    } finally {
+      running.delete(key);
+    }
+  };
+}
+
 const waits = new Map();
 
 // Shows the busy sign until a promise settles.

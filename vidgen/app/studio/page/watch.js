@@ -80,11 +80,14 @@ export function watchVideo(reel) {
 }
 
 const saveFile = (file, name) => download(route(`films/${file}`), name);
+const saveCompanion = (file) => saveFile(file, `${state.project.stem}-${file}`);
 
 // Makes a saved video that of Save video and of the panel; null, or a video that the user gave, empties them.
 export function offer(reel) {
   offered = reel?.file ? reel : null;
   $("about").hidden = !offered;
+  const truth = offered?.companions.find((file) => file.endsWith(".annotations.zip"));
+  Object.assign($("save-truth"), { disabled: !truth, onclick: guarded(() => saveCompanion(truth)) });
   $("outdated").hidden = !offered?.is_outdated;
   $("save").lastChild.textContent = offered?.is_outdated ? "Save new video" : "Save video";
   showCommand(offered?.command, offered?.is_current);
@@ -92,10 +95,7 @@ export function offer(reel) {
   if (!offered) return;
   $("steady").hidden = !canBeChecked(reel);
   $("about").firstElementChild.textContent = reel.is_outdated ? "This earlier video" : "This video";
-  const companion = (file) => {
-    const onclick = guarded(() => saveFile(file, `${state.project.id}-${file}`));
-    return make("button", { onclick }, COMPANIONS[file.slice(file.indexOf(".") + 1)]);
-  };
+  const companion = (file) => make("button", { onclick: guarded(() => saveCompanion(file)) }, COMPANIONS[file.slice(file.indexOf(".") + 1)]);
   const player = make("a", { className: "button", href: route(`films/${reel.file}`), target: "_blank" }, "Play with sound");
   const withSound = reel.has_sound && reel.file.endsWith(".mp4") ? [player] : [];
   const convert = (kind) => downloadMade(route(`reels/${reel.id}/${kind}`), reel.download.replace(/\w+$/, kind));

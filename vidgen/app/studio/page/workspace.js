@@ -9,6 +9,7 @@
 //   brush            the share of the frame's longer side that its brush covers at first
 //   load(index)      fetches a frame: { ids, under, version, photo }; show(frame) follows once it is on the canvas
 //   maps             the route under which painted maps are saved; saved(answer) follows each save
+//   clear()          takes back what it has drawn besides the painted map
 //   changed(box)     during a stroke
 //   marks()          its elements on the timeline
 //   ghosts()         canvases to lay over the frame; draw(context, unit) draws over those
@@ -107,7 +108,7 @@ export async function confirmSaved() {
 export async function refresh() {
   const { project } = state;
   const fresh = await read(`api/projects/${project.id}`);
-  for (const name of ["name", "job", "spread", "learned", "films", "doubts", "overlooked", "reels", "classes", "is_drive"]) project[name] = fresh[name];
+  for (const name of ["name", "stem", "job", "spread", "learned", "films", "doubts", "overlooked", "reels", "classes", "is_drive"]) project[name] = fresh[name];
   announce("updated");
 }
 

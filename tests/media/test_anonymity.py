@@ -23,6 +23,7 @@ POSITIONS = [
     "48 51 30 N, 2 17 40 E",
     "8FW4V75V+8Q",
     "48.85, 2.29",
+    'exif:GPSLatitude="48,51.504N"',
     "Shot at -33.857, 151.215",
     '<trkpt lat="48.8584" lon="2.2945">',
     "48°51'30\"N".encode("cp1252"),

@@ -11,6 +11,7 @@ from tests.media.test_footage import clip
 from tests.media.test_planning import copied
 from vidgen.errors import InputError, OutputError
 from vidgen.media import quicktime, tracks
+from vidgen.media.containers import packets_of
 from vidgen.media.frames import open_source
 from vidgen.media.planning import Request, default_suffix
 
@@ -96,3 +97,19 @@ def test_a_result_that_lacks_packets_is_not_published(tmp_path, monkeypatch):
     with pytest.raises(OutputError, match="has kept only"):
         copied(open_source(with_sound(tmp_path / "a.mp4", "aac")), tmp_path / "b.mp4")
     assert [path.name for path in tmp_path.iterdir()] == ["a.mp4"]
+
+
+def test_sound_whose_reading_breaks_off_is_not_published(tmp_path, monkeypatch):
+    def breaking_in_the_sound(container, *streams):
+        for number, packet in enumerate(packets_of(container, *streams)):
+            if packet.stream.type == "audio" and number == 5:
+                broken = av.Packet()
+                broken.is_corrupt = True
+                yield broken
+                return
+            yield packet
+
+    monkeypatch.setattr(tracks, "packets_of", breaking_in_the_sound)
+    with pytest.raises(InputError, match="its audio track cannot be read to its end"):
+        copied(open_source(with_sound(tmp_path / "a.mp4", "aac")), tmp_path / "b.mp4")
+    assert not (tmp_path / "b.mp4").exists()

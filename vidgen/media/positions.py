@@ -22,7 +22,7 @@ _COORDINATES = re.compile(
     | \b[NS] [\s:]* \d+ [.,°\s]\s* \d .{{0,20}}? \b[EWO] [\s:]* \d [\d.,]*     # N48 51 30 E2 17 40, but not the episode S01 E02
     | \d [.,\s'] \d+ [\s,'"]* [NS]\b .{{0,20}}? \d [\s,'"]* [EW]\b             # 48 51 30 N 2 17 40 E, and NMEA
     | {_NUMBER} \.\d{{4,}} \s* [NSEW]\b
-    | (?i: (?<![a-z]) (gps|geo|lat|lon|lng|long)(g?itude|titude)? \W{{0,4}} \d+ ([.,]\d\d+ | \.\d (?=.*\d\.\d)) )
+    | (?i: ((?<![a-z]) (gps|geo|lat|lon|lng) | latitude | longitude) \W{{0,4}} \d+ ([.,]\d\d+ | \.\d (?=.*\d\.\d)) )
     | (?i: \b (utm|mgrs|geohash) \b\W{{0,4}} \w*\d )
     | \b[2-9CFGHJMPQRVWX]{{4,8}} \+ [2-9CFGHJMPQRVWX]{{2}}                     # an Open Location Code
     """,

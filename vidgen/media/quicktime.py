@@ -9,6 +9,8 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import BinaryIO, NamedTuple
 
+from vidgen.system import durable
+
 MUXERS = ("mov", "mp4")
 FORMAT = "mov,mp4,m4a,3gp,3g2,mj2"
 _TO_DESCRIPTION = (b"mdia", b"minf", b"stbl", b"stsd")
@@ -33,19 +35,17 @@ def sample_description(path: Path, index: int) -> bytes:
 
 def replace_descriptions(path: Path, descriptions: Mapping[int, bytes]) -> None:
     """Give some tracks, by index, other descriptions. The header moves to the end of the file, so that no sample moves."""
-    with open(path, "r+b") as file:
-        old = _boxes_around(file, 0)[0]
+    with open(path, "rb") as file:
+        old, num_bytes = _boxes_around(file, 0)[0], file.seek(0, io.SEEK_END)
         file.seek(old.start)
         header = bytearray(file.read(old.end - old.start))
-        for index, description in descriptions.items():
-            *parents, own = _boxes_around(io.BytesIO(header), index)
-            header[own.start : own.end] = description
-            for box in parents:
-                struct.pack_into(">I", header, box.start, box.end - box.start + len(description) - (own.end - own.start))
-        file.seek(old.start + 4)
-        file.write(b"free".ljust(old.end - old.start - 4, b"\0"))
-        file.seek(0, io.SEEK_END)
-        file.write(header)
+    for index, description in descriptions.items():
+        *parents, own = _boxes_around(io.BytesIO(header), index)
+        header[own.start : own.end] = description
+        for box in parents:
+            struct.pack_into(">I", header, box.start, box.end - box.start + len(description) - (own.end - own.start))
+    durable.overwrite_bytes(path, old.start + 4, b"free".ljust(old.end - old.start - 4, b"\0"))
+    durable.overwrite_bytes(path, num_bytes, bytes(header))
 
 
 def _boxes_around(file: BinaryIO, index: int) -> list[_Box]:

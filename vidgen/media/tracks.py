@@ -18,7 +18,7 @@ from typing import Any
 import av
 from av.stream import Disposition
 
-from vidgen.errors import OutputError
+from vidgen.errors import InputError, OutputError
 from vidgen.media import integrity, paths, quicktime
 from vidgen.media.containers import mean_frame_rate, open_container, packets_of, video_stream
 from vidgen.media.conversion import CROP_KEY, Conversion, tags_of
@@ -377,6 +377,14 @@ class TrackCopy:
         """The stream that receives the packets."""
         return container.add_stream_from_template(stream)
 
+    def _read(self, stream: Any) -> Iterator[Any]:
+        """If reading breaks off for the images too, their reader has refused the file, or the user has accepted the damage."""
+        for packet in packets_of(self.source, stream):
+            if packet.size:
+                yield packet
+            elif packet.is_corrupt and not any(not each.size and each.is_corrupt for each in _images(self.origin.path)):
+                raise InputError(f"{self.name}: its {stream.type} track cannot be read to its end")
+
     def _packets(self, stream: Any) -> Iterator[Any]:
         """All packets from the start of the images, with increasing times, as containers require.
 
@@ -390,9 +398,7 @@ class TrackCopy:
         offset = -(start or Fraction(0))
         last: Fraction | None = None
         duration = Fraction(0)
-        for packet in packets_of(self.source, stream):
-            if not packet.size:
-                continue
+        for packet in self._read(stream):
             following = Fraction(0) if last is None else last + duration
             time = following if packet.dts is None else packet.dts * own_tick + offset
             if last is not None and time < last - _MAX_JITTER_SECONDS:
@@ -419,20 +425,20 @@ class TrackCopy:
         """Copy the rest if the images reach the last of those in the track's file; otherwise cut the track with them."""
         if not self.copy_until(end) or self.origin.end is not None:
             return
-        if end + (self.origin.start or 0) > _last_image(self.origin.path):
+        times = (
+            (each.pts or each.dts or 0) * each.time_base for each in _images(self.origin.path) if each.size and not each.is_discard
+        )
+        if end + (self.origin.start or 0) > max(times, default=math.inf):
             self.copy_until(None)
         else:
             log.info("%s: the %s track is longer than the images and is cut", self.name, self.copy.type)
 
 
-def _last_image(path: Path) -> Fraction | float:
-    """Seconds at which the last frame of a file begins; infinite for a file of sound alone."""
+def _images(path: Path) -> Iterator[Any]:
+    """The packets of the frames of a file; none for a file of sound alone."""
     with open_container(path) as source:
-        if all(stream.disposition & _COVERS for stream in source.streams.video):
-            return math.inf
-        images = video_stream(paths.display(path), source)
-        times = (packet.pts or packet.dts or 0 for packet in packets_of(source, images) if not packet.is_discard)
-        return max(times, default=0) * Fraction(images.time_base)
+        if not all(stream.disposition & _COVERS for stream in source.streams.video):
+            yield from packets_of(source, video_stream(paths.display(path), source))
 
 
 class _UnknownSoundCopy(TrackCopy):
@@ -475,14 +481,17 @@ class _VideoCopy(TrackCopy):
     def _packets(self, stream: Any) -> Iterator[Any]:
         """Matroska states no decoding times for the first packets, so they are put before the first that has one."""
         untimed = []
-        for packet in packets_of(self.source, stream):
-            if packet.size and packet.dts is None:
+        for packet in self._read(stream):
+            if packet.dts is None:
                 untimed.append(packet)
-            elif packet.size:
+            else:
                 for before, early in enumerate(untimed, -len(untimed)):
                     early.dts = packet.dts + before * (packet.duration or 1)
                 yield from (*untimed, packet)
                 untimed = []
+        for before, early in enumerate(untimed, -len(untimed)):
+            early.dts = before * (early.duration or 1)
+            yield early
 
 
 class _AudioConversion(TrackCopy):
@@ -512,7 +521,7 @@ class _SubtitleCopy(TrackCopy):
 
     def _packets(self, stream: Any) -> Iterator[Any]:
         known = _positions(self.origin.path).degrees
-        for packet in packets_of(self.source, stream):
+        for packet in self._read(stream):
             if packet.pts is None or (_is_searchable(stream) and states_position(_words(packet), known=known)):
                 continue
             if span := _within(self.origin, packet.pts, packet.pts + (packet.duration or 0), Fraction(packet.time_base)):

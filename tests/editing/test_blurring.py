@@ -14,16 +14,16 @@ from tests.media.test_film import exr
 from tests.media.test_planning import video
 from tests.scenes import scene_of
 from vidgen.editing.albums import edit_album
+from vidgen.editing.hiding.bridging import MAX_GAP_FRAMES, BridgedMasks
 from vidgen.editing.options import EffectOptions
+from vidgen.editing.renderer import Renderer
 from vidgen.errors import InputError
 from vidgen.labeling.prompts import with_classes
 from vidgen.labeling.words import NotFoundError
 from vidgen.media.color import Color
 from vidgen.media.frames import open_sink, open_source
 from vidgen.media.places import table_path
-from vidgen.models.scene.bridging import MAX_GAP_FRAMES, BridgedMasks
 from vidgen.models.scene.edits import ClassChange, Edit, Obscuring, Selection
-from vidgen.models.scene.renderer import Renderer
 from vidgen.system import durable
 
 SIGN, INSIDE = np.s_[36:60, 52:76], np.s_[39:57, 55:73, 1]

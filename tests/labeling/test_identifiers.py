@@ -10,6 +10,7 @@ import vidgen
 from tests.animation.moving_scenes import texture
 from tests.labeling.test_objects import TABLE
 from tests.labeling.test_words import KINDS, ColorDetector, boxes, film
+from vidgen.editing.hiding.effects import obscured
 from vidgen.errors import InputError
 from vidgen.labeling import search
 from vidgen.labeling.detections import FrameDetection
@@ -19,7 +20,6 @@ from vidgen.labeling.jumps import jumps_in
 from vidgen.labeling.words import Query, parse_queries
 from vidgen.media.frames import open_source
 from vidgen.media.images import read_image, write_png
-from vidgen.models.scene.effects import obscured
 from vidgen.models.weights import hub
 from vidgen.models.weights.detector import Detection
 

@@ -19,13 +19,13 @@ import cv2
 import numpy as np
 from bench_tracking import METHODS, tracking_table
 
+from vidgen.editing.renderer import Renderer
 from vidgen.media.frames import open_source
 from vidgen.media.imaging.interpolation import interpolated
 from vidgen.media.imaging.masks import grown
 from vidgen.media.imaging.motion import fine_flow
 from vidgen.models.runtime import limit_threads
 from vidgen.models.scene.edits import Edit, Maps, ObjectEdit
-from vidgen.models.scene.renderer import Renderer
 from vidgen.models.scene.store import Scene
 from vidgen.system.heap import keep_freed_memory
 

@@ -10,6 +10,7 @@ import numpy as np
 
 from vidgen.editing.backdrops import open_backdrop
 from vidgen.editing.options import EffectOptions, obscured_names
+from vidgen.editing.renderer import Renderer
 from vidgen.editing.retouched_source import RetouchedSource
 from vidgen.errors import ConfigError
 from vidgen.labeling.runs import runs_of
@@ -18,7 +19,6 @@ from vidgen.media import images, paths
 from vidgen.media.anonymity import anonymized
 from vidgen.media.frames import FrameSource, ImageSource, open_source, output_place, write_edited
 from vidgen.models.scene.edits import Backdrop, Edit, Maps, Selection
-from vidgen.models.scene.renderer import Renderer
 from vidgen.models.scene.store import Scene
 from vidgen.system import durable, progress
 

@@ -16,6 +16,7 @@ import numpy as np
 import vidgen
 from vidgen.editing.instance_ids import ShortIds, holds_instances
 from vidgen.editing.overlaps import Overlaps
+from vidgen.editing.renderer import Generator, Renderer
 from vidgen.editing.retouched_source import RetouchedSource
 from vidgen.errors import ConfigError, InputError
 from vidgen.labeling.words import class_named, names_identifier, single_names
@@ -44,7 +45,6 @@ from vidgen.media.planning import Request, plan_result
 from vidgen.models.scene.edits import Edit, Maps, Selection
 from vidgen.models.scene.footage import Footage
 from vidgen.models.scene.matching import identical_frame
-from vidgen.models.scene.renderer import Generator, Renderer
 from vidgen.models.scene.store import Cursor, Scene
 from vidgen.system import durable, progress
 

@@ -15,6 +15,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from vidgen.editing.clips import Editor, open_editor
+from vidgen.editing.hiding.effects import block_pixels
+from vidgen.editing.hiding.effects import obscured as obscured_pixels
 from vidgen.editing.kept_maps import KeptMaps
 from vidgen.editing.parsing import parse_object
 from vidgen.errors import ConfigError, InputError
@@ -38,8 +40,6 @@ from vidgen.media.imaging.masks import components, union
 from vidgen.media.label_reports import LabelReport
 from vidgen.media.sources import ArraySource
 from vidgen.models.scene.edits import Selection
-from vidgen.models.scene.effects import block_pixels
-from vidgen.models.scene.effects import obscured as obscured_pixels
 from vidgen.models.weights.hub import OfflineError
 from vidgen.system import durable
 from vidgen.system.platforms import quoted

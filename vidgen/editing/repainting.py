@@ -28,7 +28,7 @@ class Repainter:
         self._session = model.session(scene.size, seed=seed, table=numbered, use_footage=self._texturer is None)
 
     def __call__(self, index: int, maps: Maps, needed: np.ndarray) -> np.ndarray:
-        """See `vidgen.models.scene.renderer.Generator`.
+        """See `vidgen.editing.renderer.Generator`.
 
         Raises:
             InputError: the model has none of the classes that are needed.

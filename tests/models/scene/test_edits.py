@@ -8,11 +8,11 @@ import pytest
 from tests.scenes import scene_of
 from tests.training.test_recipes import write_maps
 from vidgen.app.commands.edit import edit_labels
+from vidgen.editing.renderer import Renderer
 from vidgen.errors import ConfigError, InputError
 from vidgen.media.frames import open_source
 from vidgen.models.scene.edits import Edit, Key, ObjectEdit
 from vidgen.models.scene.layout import hidden_part
-from vidgen.models.scene.renderer import Renderer
 
 
 def edited(frames, objects, index=0):

@@ -5,6 +5,7 @@ import numpy as np
 import pytest
 
 from tests.scenes import error, scene_of
+from vidgen.editing.renderer import Renderer
 from vidgen.media.frames import open_source
 from vidgen.media.imaging.cuts import find_cuts
 from vidgen.media.imaging.masks import grown, overlap
@@ -12,7 +13,6 @@ from vidgen.media.labels import named
 from vidgen.models.scene.camera import BackgroundMotion
 from vidgen.models.scene.edits import Edit, Key, ObjectEdit
 from vidgen.models.scene.footage import Footage, pack
-from vidgen.models.scene.renderer import Renderer
 from vidgen.models.scene.texturing import Texturer
 
 pytestmark = pytest.mark.long

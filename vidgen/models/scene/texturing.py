@@ -19,12 +19,12 @@ from vidgen.media.labels import LabelTable
 from vidgen.models.geometry.egomotion import EgoMotion, Geometry
 from vidgen.models.scene import matching
 from vidgen.models.scene.compositing import FADE_PER_FRAME, length, over, resized
+from vidgen.models.scene.compositor import Compositor, with_generated
 from vidgen.models.scene.edits import Edit, ObjectEdit
 from vidgen.models.scene.exemplars import Exemplars, Track
 from vidgen.models.scene.footage import Footage
 from vidgen.models.scene.layers import arranged_maps
 from vidgen.models.scene.patches import Patch, Patches
-from vidgen.models.scene.renderer import Compositor, with_generated
 
 _CLASS_RIM_PIXELS = 2
 """Patches fade out over this distance from the border of their class. Pixels are those of the label maps."""

@@ -13,11 +13,11 @@ from collections.abc import Iterator, Sequence
 import cv2
 import numpy as np
 
+from vidgen.editing.hiding.following import MIN_COVERED_SHARE, Area, follow, is_seen_in_place
 from vidgen.media.imaging.areas import connected_to, values_of
 from vidgen.media.imaging.cuts import are_unrelated
 from vidgen.media.imaging.masks import Component, components, grown
 from vidgen.models.scene.edits import Maps, Selection
-from vidgen.models.scene.following import MIN_COVERED_SHARE, Area, follow, is_seen_in_place
 from vidgen.models.scene.store import Scene
 
 MAX_GAP_FRAMES = 30

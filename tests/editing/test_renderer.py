@@ -5,11 +5,11 @@ import numpy as np
 import pytest
 
 from tests.scenes import CAR, clip, error, scene_of, texture
+from vidgen.editing.renderer import Renderer
 from vidgen.errors import InputError
 from vidgen.models.scene.edits import Edit, Key, ObjectEdit
 from vidgen.models.scene.inpainting import inpainted
 from vidgen.models.scene.matting import cut_out
-from vidgen.models.scene.renderer import Renderer
 
 REMOVE = Edit([ObjectEdit((1,), gone=[(0, 999)])])
 

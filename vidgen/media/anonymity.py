@@ -8,10 +8,10 @@ from vidgen.media.sources import FrameSource
 
 def retouched(source: FrameSource, *, is_anonymized: bool = False) -> FrameSource:
     """The same frames, whose results get no picture but the one that is written: other tracks and passes show what is gone."""
-    other, marks = copy.copy(source), {"is_retouched": True, "is_anonymized": is_anonymized}
+    other = copy.copy(source)
     other.is_retouched, other.is_anonymized = True, is_anonymized
-    other.origin = source.origin and replace(source.origin, **marks)
-    other.audio = source.audio and replace(source.audio, **marks)
+    other.origin = source.origin and replace(source.origin, is_retouched=True, is_anonymized=is_anonymized)
+    other.audio = source.audio and replace(source.audio, is_retouched=True, is_anonymized=is_anonymized)
     return other
 
 

@@ -146,16 +146,14 @@ def run(
         for clip in undone:
             key = job.key(clip)
             written = record.written(key, names(clip))
-            is_unrecorded = not written and (begun.deaths.get(key) or (key in begun.deaths and key not in record.entries))
-            is_free = bool(is_unrecorded or job.is_unworked(clip))
+            was_cut_off = begun.deaths.get(key) or (key in begun.deaths and key not in record.entries)
+            is_free = bool(was_cut_off and not written) or job.is_unworked(clip)  # no hash tells what is there
             if skip_existing and not is_free and clip.fault is None and _has_other_result(job.places(clip), written):
                 skipped.append(clip)
                 continue
-            consent = (
-                {"overwrite": True, "replaces": written}
-                if written and not (overwrite or is_free)
-                else {"overwrite": overwrite or is_free}
-            )
+            consent: dict[str, Any] = {"overwrite": overwrite or is_free}
+            if written and not consent["overwrite"]:
+                consent = {"overwrite": True, "replaces": written}
             todo.append((clip, consent, written))
             fresh += [] if clip.fault is not None or written or is_free else [clip]
         job.check_skipped(skipped)
@@ -199,12 +197,12 @@ def _undone(job: Job, clips: Sequence[Clip], record: ledger.Record, names: Calla
 
 
 def _lacks_output(job: Job, clip: Clip, entry: Mapping[str, Any]) -> bool:
-    further = (
-        zip(job.places(clip)[1:], entry["further_sha256"], strict=False) if "further_sha256" in entry and clip.fault is None else ()
-    )
-    return not os.path.lexists(clip.output) or any(
-        sha256 and place.kind != "sidecar" and not place.exists() for place, sha256 in further
-    )
+    if not os.path.lexists(clip.output):
+        return True
+    if clip.fault is not None or "further_sha256" not in entry:
+        return False
+    further = zip(job.places(clip)[1:], entry["further_sha256"], strict=False)
+    return any(sha256 and place.kind != "sidecar" and not place.exists() for place, sha256 in further)
 
 
 def _has_other_result(places: Sequence[durable.Output], written: Sequence[str | None]) -> bool:

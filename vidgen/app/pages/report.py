@@ -142,8 +142,8 @@ def write_report(
 def _paths_of(item: ScoredVideo) -> list[str]:
     """List the files that some scores name, as they are stated and where they lie."""
     provenance = item.provenance
-    files = [*map(provenance.path, ROLES), *(used.path for used in provenance.weights.values()), item.file and str(item.file)]
-    files += [provenance.segmenter and provenance.segmenter.name]
+    files = [*map(provenance.path, ROLES), *(used.path for used in provenance.weights.values()), str(item.file or "")]
+    files += [provenance.segmenter.name] if provenance.segmenter else []
     return [form for file in files if file for form in (file, os.path.realpath(file.removeprefix("@").replace("\0", "")))]
 
 

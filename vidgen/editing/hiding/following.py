@@ -73,7 +73,8 @@ class _Follower:
 
     def correlations(self, frame: np.ndarray, center: np.ndarray, reach: int) -> np.ndarray:
         """Those of the area's box around an (x, y). If none fits, those of its own pixels, since the background may change."""
-        patch, fits = self._patch(frame, center, reach), np.zeros((2 * reach + 1,) * 2, np.float32)
+        patch = self._patch(frame, center, reach)
+        fits: np.ndarray = np.zeros((2 * reach + 1,) * 2, np.float32)
         if _has_contrast(self._template, None):
             fits = cv2.matchTemplate(patch, self._template, cv2.TM_CCOEFF_NORMED)
         if fits.max() < _MIN_CORRELATION_AFTER_GAP and not self._own.all() and _has_contrast(self._template, self._own):

@@ -86,6 +86,16 @@ def test_subtitles_that_cannot_be_converted_are_refused(tmp_path):
     assert b"Tea" in copied(open_source(path), tmp_path / "b.mp4", allow_loss=True).path.read_bytes()
 
 
+@pytest.mark.parametrize(("milliseconds", "suffix"), [(90, ".mp4"), (150, ".mkv")])
+def test_subtitles_that_are_shown_together_get_a_format_that_can(tmp_path, milliseconds, suffix):
+    def add(out):
+        cues = subtitles(out, b"Anna", b"Ben")
+        cues[0].duration = milliseconds
+        return cues
+
+    assert default_suffix(open_source(clip(tmp_path / "a.mkv", codec="libx264", layout="yuv420p", add=add)), Request()) == suffix
+
+
 def test_a_result_that_lacks_packets_is_not_published(tmp_path, monkeypatch):
     finish = tracks.TrackCopy.finish
 

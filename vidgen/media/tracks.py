@@ -12,6 +12,7 @@ from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from fractions import Fraction
 from functools import lru_cache
+from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
@@ -219,6 +220,8 @@ def _losses(origin: Origin, muxer: str, _: object) -> tuple[list[str], list[str]
                     lost.append(f"damaged parts of the {what}")
                 elif way is _AudioConversion and not stream.cctx.codec.lossy:
                     usual.append("uncompressed sound" if codec.startswith("pcm_") else "lossless sound")
+                elif way is _SubtitleConversion and muxer != "matroska" and _has_layout(origin, index):
+                    usual.append("layout of the subtitles")
         if muxer != "matroska" and _kept_attachments(origin, source):
             usual.append("attachments")
     return lost, usual
@@ -258,6 +261,14 @@ def _is_damaged(origin: Origin, kind: str, index: int) -> bool:
                 return True
             has_begun = True
     return False
+
+
+def _has_layout(origin: Origin, index: int) -> bool:
+    """Whether subtitles have styles, or are shown at the same time. MP4 shows plain text, and one at a time."""
+    with open_container(origin.path) as source:
+        stream = source.streams.subtitles[index]
+        spans = [(cue.pts, cue.pts + (cue.duration or 0)) for cue in packets_of(source, stream) if cue.size and cue.pts is not None]
+        return stream.cctx.name in ("ass", "ssa") or any(start < end for (_, end), (start, _) in pairwise(spans))
 
 
 def open_tracks(origin: Origin, kind: str, container: Any, closing: ExitStack) -> list[TrackCopy]:

@@ -1,5 +1,5 @@
 # vidgen train configs/vid2vid/any.yaml --set data.root=data/collages --time-limit 18m -o runs/any
-# The model that comes with vidgen as `any`: a start for clips of any subject. tools/building/collages.py writes its data.
+# Goes on training the included model `any`, the start for clips of any subject. tools/building/collages.py writes its data.
 extends: vid2vid/camvid_small
 model:
   generator: {size: medium, max_generated: 0.35, past_tolerance: 0.3, past_enlargement: 1.3, moving_noise: true}

@@ -63,7 +63,7 @@ def demo(out: Path, *, minutes: float = 4.0, seed: int = 0, overwrite: bool = Fa
     for kind in ("images", "labels", "instances"):
         shutil.copytree(next((data / "val" / kind).iterdir()), unseen / kind, dirs_exist_ok=True)
     log.info("training for %g minutes", minutes)
-    sets = [f"train.seed={seed}", "model.generator.num_footage_frames=0"]
+    sets = [f"train.seed={seed}"]
     trained = train(data, out / "run", sets=sets, overwrite=overwrite, time_limit_seconds=60 * minutes)
     model = Model.load(out / "run")
     for name, each in {"result.mp4": model, "shipped.mp4": Model.load(SHIPPED)}.items():

@@ -128,8 +128,8 @@ def _pixels(textures: Textures | None, sheet: Sheet, owners: Tensor, angles: Ten
     crop = Crops(*fields)
     styles = sheet.objects.style[owners, None].expand_as(across)
     coordinates = TextureCoordinates(styles, crop.across, crop.down.clamp(0.0, BOTTOM), step_across, step_down)
-    paints = (colors[owners].T[..., None] for colors in (sheet.objects.paint, sheet.objects.tint))
-    colors = coordinates.as_colors() if textures is None else shaded(textures(coordinates), *paints, crop.gain, crop.sheen)
+    paint, tint = (colors[owners].T[..., None] for colors in (sheet.objects.paint, sheet.objects.tint))
+    colors = coordinates.as_colors() if textures is None else shaded(textures(coordinates), paint, tint, crop.gain, crop.sheen)
 
     is_hidden = (behind == Surface.POLE) & is_solid(styles)
     cover, opacity = coverage(

@@ -1,23 +1,27 @@
 """How well the drift tells decayed long videos from sound and real ones, beside three simpler measures.
 
     python tools/benchmarks/bench_drift.py DATA [FOOTAGE...] [--part tuning|held-out|footage] [--scores FOLDER]
+    python tools/benchmarks/bench_drift.py DATA --planted [--part tuning|held-out]
     python tools/benchmarks/bench_drift.py DATA --copies CLIP
 
 DATA has `long/` with clips.csv (file, group, decay from 0 to 3), and real footage in which the camera travels or the light changes.
 Every third prompt and every third real clip are held out. docs/benchmarks.md says which settings were chosen without them.
-FOOTAGE is further real video, in which only false alarms are counted.
+FOOTAGE is further real video, in which only false alarms are counted. --planted counts the collapses, freezes and
+repetitions that are found in the sound clips, and the false alarms in edits of real footage.
 """
 
 import csv
 import tempfile
-from collections.abc import Callable, Iterator, Sequence
-from itertools import islice
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from fractions import Fraction
+from itertools import chain, islice
 from pathlib import Path
 from typing import NamedTuple
 
 import av
 import click
 import cv2
+import long_faults
 import numpy as np
 from torch.nn import functional as F
 
@@ -88,12 +92,12 @@ def baselines(path: Path) -> dict[str, float]:
     }
 
 
-def report_on(path: Path, folder: Path | None) -> Report:
+def report_on(path: Path, folder: Path | None, *, consistency: bool = True) -> Report:
     """Evaluate a clip, unless a folder has its report."""
     stored = None if folder is None else folder / f"{path.parent.name}-{path.stem}.json"
     if stored is not None and stored.exists():
         return read_reports(stored)[None]
-    report = evaluate(path, metrics="frame_diff", eval_height=32, findings=True, consistency=True)
+    report = evaluate(path, metrics="frame_diff", eval_height=32, findings=True, consistency=consistency, melting=False)
     if stored is not None:
         report.save(stored)
     return report
@@ -132,19 +136,44 @@ def figures(results: Sequence[Result]) -> dict[str, str]:
     return cells
 
 
+def encode(path: Path, frames: Iterable[np.ndarray], size: Sequence[int], rate: Fraction | int, crf: int) -> None:
+    """Write frames of (width, height) as H.264."""
+    with av.open(str(path), "w") as file:
+        stream = file.add_stream("libx264", rate, options={"crf": str(crf), "preset": "veryfast"})
+        stream.cctx.width, stream.cctx.height = size
+        for frame in frames:
+            file.mux(stream.encode(av.VideoFrame.from_ndarray(frame.astype(np.uint8))))
+        file.mux(stream.encode())
+
+
+def planted_figures(data: Path, *, is_held_out: bool) -> dict[str, str]:
+    """Count the reported cases of each kind. The edits also have fire, smoke, rain and water, which are most like ruins."""
+    clips = [clip for clip in list_clips(data) if clip.is_held_out == is_held_out and not clip.grade]
+    sound = [clip.path for clip in clips if clip.path.parent.name == "long"]
+    textures = [path for index, path in enumerate(sorted(data.glob("steadiness/clean/*.mp4"))) if (index % 3 == 1) == is_held_out]
+    real = list(dict.fromkeys([*(clip.path for clip in clips if clip.grade is None), *textures]))
+    random = np.random.default_rng(is_held_out)
+    outcomes: dict[str, list[bool]] = {}
+    with tempfile.TemporaryDirectory() as folder:
+        for case in chain(long_faults.planted(sound, 4 if is_held_out else 2, random), long_faults.edits(real, random)):
+            encode(video := Path(folder, "case.mp4"), case.frames, long_faults.SIZE, long_faults.RATE, crf=23)
+            report = report_on(video, None, consistency=case.fault in ("collapse", "edit"))
+            outcomes.setdefault(case.fault, []).append(is_reported := case.is_reported(report))
+            if is_reported == (case.fault == "edit"):
+                found = "; ".join(map(str, report.findings))
+                click.echo(f"wrong: {case.fault} at frame {case.onset} of {case.name}: drift {report.drift}; {found}")
+    return {f"{fault}s with a finding": f"{sum(each)} of {len(each)}" for fault, each in outcomes.items()}
+
+
 def drift_of_copies(path: Path) -> dict[str, float | None]:
     """Measure the drift of the `COPIES` of a clip."""
     drifts = {}
     with tempfile.TemporaryDirectory() as folder:
         for name, (step, reduction, crf) in COPIES.items():
             source, copy = open_source(path), Path(folder, f"{name}.mp4")
-            with av.open(str(copy), "w") as file:
-                stream = file.add_stream("libx264", source.frame_rate / step, options={"crf": str(crf), "preset": "veryfast"})
-                stream.cctx.height, stream.cctx.width = (side // reduction // 2 * 2 for side in source.size)
-                for frame in islice(source, 0, None, step):
-                    pixels = cv2.resize(frame.pixels, (stream.cctx.width, stream.cctx.height), interpolation=cv2.INTER_AREA)
-                    file.mux(stream.encode(av.VideoFrame.from_ndarray(pixels)))
-                file.mux(stream.encode())
+            size = [side // reduction // 2 * 2 for side in source.size[::-1]]
+            frames = (cv2.resize(frame.pixels, size, interpolation=cv2.INTER_AREA) for frame in islice(source, 0, None, step))
+            encode(copy, frames, size, source.frame_rate / step, crf)
             drifts[name] = report_on(copy, None).drift
     return drifts
 
@@ -153,10 +182,15 @@ def drift_of_copies(path: Path) -> dict[str, float | None]:
 @click.argument("data", type=click.Path(exists=True, file_okay=False, path_type=Path))
 @click.argument("footage", nargs=-1, type=click.Path(path_type=Path))
 @click.option("--part", type=click.Choice(["tuning", "held-out", "footage"]), help="Measure only these clips.")
+@click.option("--planted", is_flag=True, help="Instead, plant faults in the sound clips, and edit the real ones.")
 @click.option("--copies", multiple=True, metavar="CLIP", help="Instead, compare a clip of DATA with smaller copies of it.")
 @click.option("--scores", type=click.Path(file_okay=False, path_type=Path), help="Keep the reports here, and reuse them.")
-def main(data: Path, footage: Sequence[Path], part: str | None, copies: Sequence[str], scores: Path | None) -> None:
+def main(data: Path, footage: Sequence[Path], part: str | None, copies: Sequence[str], scores: Path | None, planted: bool) -> None:
     """Print a line for each clip, and the table."""
+    if planted:
+        names = [part] if part else ["tuning", "held-out"]
+        print_table({name: planted_figures(data, is_held_out=name == "held-out") for name in names})
+        return
     for name in copies:
         click.echo(f"{name}: drift {report_on(data / name, scores).drift}, {drift_of_copies(data / name)}")
     for path in footage if part in (None, "footage") else ():
@@ -170,10 +204,14 @@ def main(data: Path, footage: Sequence[Path], part: str | None, copies: Sequence
         if part in (None, name):
             result = measure(clip, scores)
             parts.setdefault(name, []).append(result)
-            found = ", reported" if result.is_reported else ""
-            click.echo(f"{clip.path.relative_to(data)} ({name}, grade {clip.grade}): drift {result.measures['drift']}{found}")
-    columns = {name: figures(results) for name, results in parts.items()}
+            scored = ", ".join(f"{key} {abs(result.measures[key])}" for key in ("drift", "consistency"))
+            click.echo(f"{clip.path.relative_to(data)} ({name}, grade {clip.grade}): {scored}{', reported' * result.is_reported}")
     click.echo("\nEach measure has its rank correlation with the grades, and its AUC against sound and against real clips.\n")
+    print_table({name: figures(results) for name, results in parts.items()})
+
+
+def print_table(columns: dict[str, dict[str, str]]) -> None:
+    """Print the cells of each part as Markdown."""
     click.echo(f"| | {' | '.join(columns)} |\n{'|---' * (len(columns) + 1)}|")
     for row in next(iter(columns.values())):
         click.echo(f"| {row} | {' | '.join(column[row] for column in columns.values())} |")

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from vidgen.evaluation.kinds import KINDS, STUTTER_LOSS
+from vidgen.evaluation.kinds import KINDS, REPETITION, STANDSTILL, STUTTER_LOSS
 from vidgen.evaluation.metrics.letterbox import Letterbox
 from vidgen.evaluation.metrics.steadiness import LINGERING_STEPS
 from vidgen.evaluation.report import MAX_HEAT, Finding
@@ -18,7 +18,7 @@ MAX_GAP = 30
 """Frames; a fault that returns within about a second is one finding."""
 HALF_LOST_WARPING = 0.03
 """Share of the height."""
-_SEEN_WITHOUT_FLOW = ("frozen", "repeated_frames", "blank_frames")
+_SEEN_WITHOUT_FLOW = ("frozen", "repeated_frames", "blank_frames", STANDSTILL, REPETITION)
 _BOX_HEAT_CELLS = (36, 64)
 _EVERYWHERE = np.ones((1, 1))
 
@@ -43,6 +43,9 @@ class _Span:
             self.worst = frame
             self.peak = peak
             self.heat = heat.copy()
+
+    def share_before(self, frame: float) -> float:
+        return min(max(frame - self.first, 0) / (self.last + 1 - self.first), 1)
 
 
 class FaultLog:
@@ -78,13 +81,13 @@ class FaultLog:
         """Count `detectors.Evidence.levels` [T,h,w] toward `Finding.overall`."""
         self._squared_levels.setdefault(kind, array("f")).extend((levels**2).mean(axis=(1, 2)))
 
-    def num_lost_frames(self) -> float:
-        """How many frames faults of timing or motion take from the steadiness. The flow follows those, so unrest misses them."""
-        return sum(_lost_frames(kind, span) for (kind, _), spans in self._spans.items() for span in spans)
+    def num_lost_frames(self, stop: float = np.inf) -> float:
+        """How many frames before `stop` faults of timing or motion take from the steadiness. Unrest misses those faults."""
+        return sum(_lost_frames(kind, span) * span.share_before(stop) for (kind, _), spans in self._spans.items() for span in spans)
 
-    def num_stalled_frames(self) -> float:
-        """Count the frames that are frozen or blank."""
-        return sum(span.total for kind in ("frozen", "blank_frames") for span in self._spans.get((kind, None), ()))
+    def num_frames_of(self, kinds: Sequence[str], stop: float = np.inf) -> float:
+        """Count the frames before `stop` that have faults of some kinds, whose unit is frames."""
+        return sum(span.total * span.share_before(stop) for kind in kinds for span in self._spans.get((kind, None), ()))
 
     def findings(self, times: Sequence[float], letterbox: Letterbox, is_unjudged: np.ndarray) -> list[Finding]:
         """Describe each fault, before it is `graded`.

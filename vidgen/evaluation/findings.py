@@ -1,5 +1,6 @@
 """Findings of an evaluation: the video is inspected along with what its source, target or label maps say about it."""
 
+import math
 from collections.abc import Iterator, Mapping
 from functools import partial
 from typing import NamedTuple
@@ -9,19 +10,31 @@ import numpy as np
 from vidgen.evaluation.decay import drift_curve
 from vidgen.evaluation.inputs import Inputs
 from vidgen.evaluation.inspection import Inspector
-from vidgen.evaluation.kinds import KINDS, MELTING
+from vidgen.evaluation.kinds import DRIFT, KINDS, MELTING
 from vidgen.evaluation.maps import InstanceMaps, LabelMaps
 from vidgen.evaluation.metrics import detectors
-from vidgen.evaluation.metrics.consistency import PatchLayers
 from vidgen.evaluation.metrics.identity import IdentityTracker, patch_layers
 from vidgen.evaluation.metrics.outlines import OutlineMeter
+from vidgen.evaluation.metrics.patches import PatchLayers
 from vidgen.evaluation.metrics.score import Score
 from vidgen.evaluation.metrics.temporal import Frames, Meter
 from vidgen.evaluation.metrics.transitions import TransitionFinder
 from vidgen.evaluation.objects.meter import ObjectMeter
 from vidgen.evaluation.options import Options
 from vidgen.evaluation.rates import SAME_RATE_RATIO
-from vidgen.evaluation.report import FORMULA_SETS, DriftCurve, Finding, FollowedObject, Inspection
+from vidgen.evaluation.report import (
+    CONSISTENCY,
+    FIXED_SECONDS,
+    FORMULA_SETS,
+    MOTION,
+    MOTION_LOSS,
+    STEADINESS,
+    DriftCurve,
+    Finding,
+    FollowedObject,
+    Inspection,
+    Timeline,
+)
 from vidgen.evaluation.severity import graded, is_low, needs_a_reason
 from vidgen.evaluation.shots import MIN_FRAMES, Expected
 from vidgen.media.imaging.areas import flat_share
@@ -33,6 +46,10 @@ FLAT_SHARE = 0.9
 """Of the pixels of a label map, which equal their neighbor."""
 PLAIN_COLOR_LEVELS = 8.0
 """Of `Content.chroma_range`, from which a reference is in color, and no gray film with stains."""
+MAX_TIMES = 120
+"""Of a timeline, which has every second of a shorter video."""
+END_SLACK = 0.02
+"""The share by which a video may end before a fixed time. Generators make whole blocks of frames, and so 29.8 s for 30."""
 
 _Pixels = Mapping[str, np.ndarray]
 """A frame of each input, by role."""
@@ -47,7 +64,11 @@ class InspectedFields(NamedTuple):
     consistency: float | None
     drift: float | None
     drift_curves: list[DriftCurve]
+    drift_at: dict[str, float] | None
+    decay_onset: float | None
     motion: float
+    motion_loss: float | None
+    timeline: Timeline
     objects: list[FollowedObject] | None
 
 
@@ -63,6 +84,7 @@ class Finder(Meter):
         self._rate = float(inputs.playing_rate)
         self._identity = IdentityTracker(hub.load(hub.DINOV2), self._rate) if options.identity else None
         self._layers = _dino_layers(options)
+        self._finds_melting = self._layers is not None and options.finds_melting(inputs.expected_seconds)
         self._instances = InstanceMaps(options, inputs) if options.has_instances else None
         self._letterbox = inputs.find_letterbox()
         self._output: Inspector | None = None
@@ -79,7 +101,7 @@ class Finder(Meter):
 
     def _begin(self, first: _Pixels) -> Inspector:
         options, shape = self._options, first["output"].shape
-        inspector = partial(Inspector, shape, letterbox=self._letterbox, formula=options.formula)
+        inspector = partial(Inspector, shape, letterbox=self._letterbox, finds_melting=self._finds_melting, formula=options.formula)
         is_labels = options.source is not None and is_label_map(first["source"])
         where = options.label_maps
         if where is None and (is_labels or options.labels):
@@ -92,7 +114,8 @@ class Finder(Meter):
             self._notes.append("Motion was not compared: that needs footage, or label maps of a street in a known encoding.")
         if options.compare_fps and (self._inputs.measured_rate or 0) > SAME_RATE_RATIO * options.compare_fps:
             rate = float(options.compare_fps)
-            self._slower = _SlowerCopy(inspector(rate), rate)
+            layers = self._layers if FORMULA_SETS[options.formula][CONSISTENCY] > 2 else None
+            self._slower = _SlowerCopy(inspector(rate, layers=layers, finds_melting=False), rate)
         names = () if self._labels is None else self._labels.names
         output = inspector(self._rate, names, self._identity, layers=self._layers)
         if self._instances or self._labels:
@@ -147,12 +170,14 @@ class Finder(Meter):
         for frame, share, heat in self._outlines.sliding():
             output.faults.note("sliding", frame, share, heat)
         findings = output.finish(duration)
+        if self._slower is not None:
+            self._slower.inspector.finish()
         if self._instances is not None:
             self._instances.finish()
         objects, changes = (None, []) if self._objects is None else self._objects.finish()
         findings += changes
         steadiness, compared_rate = self._steadiness(output)
-        consistency, drift = output.consistency(), output.drift()
+        consistency, drift = self._consistency(output), output.drift()
         lost_color = steadiness.value is not None and self._has_lost_color(output)
         if lost_color:
             steadiness = Score.missing(f"it has lost the color of the {self._flow_from}")
@@ -170,7 +195,7 @@ class Finder(Meter):
             num_inspected=output.num_inspected,
             motion_from=self._flow_from if self._reference else "label maps" if has_camera else None,
             identity=self._identity is not None,
-            melting=self._layers is not None,
+            melting=self._finds_melting,
             cuts=output.cuts,
             notes=notes,
             withheld=steadiness.reason,
@@ -188,6 +213,8 @@ class Finder(Meter):
             drift_withheld=None if drift is None else drift.reason,
             lacks_network=consistency is None and self._options.consistency is None,
         )
+        timeline = self._timeline(output, duration, has_steadiness=steadiness.value is not None)
+        reached = [seconds for seconds in FIXED_SECONDS if (1 - END_SLACK) * seconds <= duration]
         return InspectedFields(
             steadiness=_points(steadiness),
             findings=own,
@@ -195,22 +222,46 @@ class Finder(Meter):
             consistency=_points(consistency),
             drift=_points(drift),
             drift_curves=[drift_curve(shot, output.times) for shot in output.drifts],
+            drift_at={str(each): value for each in reached if (value := timeline.lasting_drift(each)) is not None} or None,
+            decay_onset=min((each.start for each in own if each.kind == DRIFT), default=None),
             motion=round(output.motion(), 1),
+            motion_loss=timeline.at(MOTION_LOSS, duration),
+            timeline=timeline,
             objects=objects,
         )
 
-    def _steadiness(self, output: Inspector) -> tuple[Score, float | None]:
+    def _timeline(self, output: Inspector, duration: float, *, has_steadiness: bool) -> Timeline:
+        step = max(math.ceil(duration / MAX_TIMES), 1)
+        ends = [*range(step, math.ceil(duration), step), math.inf]
+        scores = {
+            STEADINESS: [_points(self._steadiness(output, end)[0]) for end in ends if has_steadiness],
+            CONSISTENCY: [_points(self._consistency(output, end)) for end in ends],
+            DRIFT: [_points(output.drift(end)) for end in ends],
+            MOTION: [round(output.motion(end), 1) for end in ends],
+            MOTION_LOSS: [(loss := output.motion_loss(end)) and round(loss, 1) for end in ends],
+        }
+        measured = {key: values for key, values in scores.items() if any(value is not None for value in values)}
+        return Timeline(times=[float(min(end, duration)) for end in ends], scores=measured)
+
+    def _steadiness(self, output: Inspector, seconds: float = math.inf) -> tuple[Score, float | None]:
         """Score the video, and tell at which lower rate it was scored too.
 
         The worse score counts: every other frame of a video that flickers from frame to frame is calm.
         """
-        own = output.steadiness()
+        own = output.steadiness(seconds=seconds)
         if self._slower is None:
             return own, None
-        slower = output.steadiness(self._slower.inspector)
+        slower = output.steadiness(self._slower.inspector, seconds)
         if own.value is None or slower.value is None:
             return own, None
         return slower if slower.value < own.value else own, self._slower.rate
+
+    def _consistency(self, output: Inspector, seconds: float = math.inf) -> Score | None:
+        """The worse score counts here too, since the flow explains more of a video that has more frames."""
+        own, slower = output.consistency(seconds), self._slower and self._slower.inspector.consistency(seconds)
+        if own is None or own.value is None or slower is None or slower.value is None:
+            return own
+        return slower if slower.value < own.value else own
 
     def _has_lost_color(self, output: Inspector) -> bool:
         """Graying a video removes its color flicker. Only a reference tells the result from a black-and-white film."""

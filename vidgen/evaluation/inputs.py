@@ -141,6 +141,13 @@ class Inputs:
         return None if self._fps is not None else min((count for count in counts if count), default=None)
 
     @property
+    def expected_seconds(self) -> float | None:
+        """The length of the video under test, unless only reading tells."""
+        stream = self._streams["output"]
+        count = len(stream) if isinstance(stream, Sequence) else getattr(stream, "num_frames", None)
+        return count and count / (self.frame_rate or float(self._assumed_rate))
+
+    @property
     def digests(self) -> dict[str, str]:
         """SHA-256 of the pixels of each input, as far as they have been read."""
         return {name: content.hexdigest() for name, content in self._contents.items()}

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import bisect
+import math
 from array import array
 from collections.abc import Sequence
 from itertools import pairwise
@@ -12,19 +14,34 @@ import numpy as np
 from vidgen.evaluation.content import MAX_BROKEN_FRAMES, Blanks, Content
 from vidgen.evaluation.decay import decay_finding
 from vidgen.evaluation.fault_log import FaultLog
+from vidgen.evaluation.kinds import DRIFT, REPETITION, STANDSTILL
 from vidgen.evaluation.melts import melt_findings
 from vidgen.evaluation.metrics import detectors
 from vidgen.evaluation.metrics.cells import WINDOW, averaged, length
 from vidgen.evaluation.metrics.changes import Changes, ChangeTracker
-from vidgen.evaluation.metrics.consistency import ConsistencyMeter, PatchLayers, deliberate_cuts
+from vidgen.evaluation.metrics.collapse import CollapseFinder
+from vidgen.evaluation.metrics.consistency import ConsistencyMeter, deliberate_cuts
 from vidgen.evaluation.metrics.dither import remove_ordered_dither
-from vidgen.evaluation.metrics.drift import MIN_SHOT_SECONDS, MIN_VIDEO_SECONDS, DriftMeter, ShotDrift
+from vidgen.evaluation.metrics.drift import COLLAPSED, MIN_SHOT_SECONDS, MIN_VIDEO_SECONDS, DriftMeter, ShotDrift, with_collapse
 from vidgen.evaluation.metrics.letterbox import Letterbox
 from vidgen.evaluation.metrics.melting import MeltFinder
+from vidgen.evaluation.metrics.patches import Key, PatchLayers
 from vidgen.evaluation.metrics.score import Score
+from vidgen.evaluation.metrics.stagnation import RepetitionFinder, StandstillFinder
 from vidgen.evaluation.metrics.steadiness import SteadinessMeter
 from vidgen.evaluation.metrics.transitions import with_transitions
-from vidgen.evaluation.report import LATEST_FORMULA, MAX_UNJUDGED, NOTHING_MOVES, TOO_SHORT_FOR_DRIFT, Finding
+from vidgen.evaluation.report import (
+    ABLAZE,
+    CONSISTENCY,
+    ENDS_UNLIKE_START,
+    FORMULA_SETS,
+    LATEST_FORMULA,
+    MAX_UNJUDGED,
+    NOTHING_MOVES,
+    TOO_SHORT_FOR_DRIFT,
+    UNFOLLOWED,
+    Finding,
+)
 from vidgen.evaluation.scanning import scan
 from vidgen.evaluation.severity import SEVERE, graded
 from vidgen.evaluation.shots import Expected, ShotJudge
@@ -44,9 +61,12 @@ LONG_STEP_SECONDS = 0.19
 COLORLESS_LOSS = 0.05
 """Of a video without color, which would otherwise gain by having no noise in it."""
 FIRST_FORMULA_FOR_FAST_MOTION = 3
-UNFOLLOWED = "too little of it can be followed from frame to frame"
 FASTEST_SHARE = 0.05
 """Of the cells, whose speed is the motion of a frame, as in VBench's dynamic degree."""
+END_SECONDS = 5.0
+"""The length of the start and of the end whose motion is compared."""
+MIN_MOTION = 2.0
+"""A loss of motion is a share of at least this much, since noise alone gives a still picture up to 0.5."""
 
 
 class Inspector:
@@ -58,6 +78,7 @@ class Inspector:
         names: of the classes of `Expected`.
         letterbox: what to leave out of each frame.
         layers: the features of DINOv2, to measure the consistency and the drift, and to find objects that melt.
+        finds_melting: whether to look for those objects, which takes more than half of the time.
         finds_morphing: false for a reference, which excuses no change of identity.
         formula: a key of `report.FORMULA_SETS`.
 
@@ -78,6 +99,7 @@ class Inspector:
         *,
         letterbox: Letterbox | None = None,
         layers: PatchLayers | None = None,
+        finds_melting: bool = True,
         finds_morphing: bool = True,
         formula: int = LATEST_FORMULA,
     ) -> None:
@@ -97,14 +119,29 @@ class Inspector:
         self._meter = SteadinessMeter(allows_for_motion=allows)
         self._consistency: ConsistencyMeter | None = None
         self._melts: MeltFinder | None = None
-        self._drift = DriftMeter()
-        self._finds_morphing = finds_morphing
+        self._collapses: CollapseFinder | None = None
+        versions = FORMULA_SETS[formula]
+        self._drift = DriftMeter(versions[DRIFT])
+        self._standstills, self._repetitions = StandstillFinder(), RepetitionFinder(rate)
+        self._stalling = ["frozen", "blank_frames", *[STANDSTILL] * (versions[CONSISTENCY] > 2)]
         if layers is not None:
-            self._melts = MeltFinder(lambda pixels, grid: layers(pixels, grid, [None])[0], rate)
-            self._consistency = ConsistencyMeter(layers, self.tracker.size, rate, self.tracker.covered, allows_for_motion=allows)
+
+            def features(pixels: np.ndarray, grid: tuple[int, int]) -> np.ndarray:
+                return layers(pixels, grid, [None])[0]
+
+            self._melts = MeltFinder(features, rate) if finds_melting else None
+            self._collapses = CollapseFinder(features) if versions[DRIFT] > 1 else None
+            self._consistency = ConsistencyMeter(
+                layers,
+                self.tracker.size,
+                rate,
+                self.tracker.covered,
+                version=versions[CONSISTENCY],
+                finds_morphing=finds_melting and finds_morphing,
+            )
         self._is_apart = array("b")  # for each frame: whether it has little in common with the one before it
         self._are_lost = array("b")  # for each step that is no repeat: whether the flow cannot follow it
-        self._moved_pixels = 0.0
+        self._moved_pixels = array("f")  # for each frame: by the step to it
         self._frame = -1
         self._previous: Changes | None = None
         self._transition_start: int | None = None
@@ -136,6 +173,7 @@ class Inspector:
         pixels = remove_ordered_dither(self.letterbox.crop(pixels))
         changes = self.tracker.step(pixels)
         self._advance(seconds)
+        self._moved_pixels.append(0)
         self.content.add(changes.color)
         self._blanks.add(self._frame, changes, self._previous)
         self._is_at_cut = is_transition or self._transition_start is not None
@@ -144,13 +182,13 @@ class Inspector:
         else:
             self._add_step(changes, expected)
         self._is_apart.append(not is_transition and (self.is_at_cut or detectors.overlaps_little(changes)))
+        self._standstills.add(self._frame, self.times[-1], changes.color, begins_shot=self.is_at_cut, is_repeat=self.is_at_repeat)
+        self._repetitions.add(self._frame, changes.color)
+        if self._consistency is not None:
+            self._follow_patches(self._consistency, pixels, changes, is_transition=is_transition)
         self._previous = changes
         if is_transition:
             return changes
-        if self._consistency is not None:
-            patches = self._consistency.add(self._frame, self.times[-1], pixels, changes, self.tracker.flow)
-            if patches is not None:
-                self._drift.add(self._frame, self.times[-1], patches)
         if self._melts is not None:  # cartoons and screens change on the spot by design
             is_judged = not (self._is_apart[-1] or self.is_at_repeat or detectors.is_drawing(changes))
             self._melts.add(self._frame, pixels, self.tracker.flow, small=self.tracker.small, is_judged=is_judged)
@@ -169,13 +207,13 @@ class Inspector:
             if following - frame <= MAX_BROKEN_FRAMES and (is_flash or following in self._returns):
                 self.faults.note("broken_frames", frame, 1)
         self._blanks.finish(self._frame, self.cuts)
-        if self._consistency is not None and self._finds_morphing:
+        if self._consistency is not None:
             for morphing in self._consistency.morphings(deliberate_cuts(self.cuts, self.times)):
                 self._note_change("morphing", *morphing)
         melts = [] if self._melts is None else melt_findings(self._melts.finish(), self.times, self.letterbox)
         if self.times[-1] >= MIN_VIDEO_SECONDS:
-            self.drifts = self._drift.finish()
-        decays = [decay_finding(shot, self.times, self.letterbox) for shot in self.drifts if shot.has_decayed]
+            self._finish_long_video()
+        decays = [decay_finding(shot, self.times, self.letterbox) for shot in self.drifts if shot.onset is not None]
         return [*self.faults.findings(self.times, self.letterbox, self.unjudged()), *melts, *decays]
 
     def unjudged(self) -> np.ndarray:
@@ -189,41 +227,46 @@ class Inspector:
             is_unchecked[frames] |= len(frames) > MAX_BROKEN_FRAMES  # the stray frame at the end of a trimmed clip is no shot
         return float(is_unchecked.mean())
 
-    def steadiness(self, slower: Inspector | None = None) -> Score:
+    def steadiness(self, slower: Inspector | None = None, seconds: float = math.inf) -> Score:
         """After `finish`: the score of `vidgen.evaluation.metrics.steadiness`, or why it is withheld.
 
         Args:
             slower: has seen this video at a lower rate, and gives the unrest. Its uneven steps are no fault of the video.
+            seconds: score only so many, from the start. The other scores take this too.
         """
         if self._shots.num_ablaze > self.num_inspected / 2:
-            return Score.missing("it shows little but flames")
-        if (slower or self)._is_mostly_lost():
+            return Score.missing(ABLAZE)
+        judge, stop = slower or self, self._frames_in(seconds)
+        if judge._is_mostly_lost():
             return Score.missing(UNFOLLOWED)
-        lost_share = self._share_of(self.faults.num_lost_frames())
+        lost_share = self._share_of(self.faults.num_lost_frames(stop), stop)
         if not self.content.has_color:
             lost_share += COLORLESS_LOSS
-        score = (slower or self)._meter.score(min(lost_share, 1))
+        score = judge._meter.score(min(lost_share, 1), stop if slower is None else bisect.bisect_left(slower.times, seconds))
         return Score.missing(NOTHING_MOVES) if score.value is not None and not self.content.moves else score
 
-    def consistency(self) -> Score | None:
+    def consistency(self, seconds: float = math.inf) -> Score | None:
         """After `finish`: the score of `vidgen.evaluation.metrics.consistency`, or why it is withheld; None without `layers`."""
         if self._consistency is None:
             return None
         if not self.content.moves:
             return Score.missing(NOTHING_MOVES)
+        stop, drift = self._frames_in(seconds), self._drift_before(seconds) if seconds >= MIN_VIDEO_SECONDS else None
+        if drift == COLLAPSED:  # however little of the ruin can be followed
+            return Score(0.0, 1)
         if self._is_mostly_lost():
             return Score.missing(UNFOLLOWED)
-        return self._consistency.score(deliberate_cuts(self.cuts, self.times), self._share_of(self.faults.num_stalled_frames()))
+        return self._consistency.score(deliberate_cuts(self.cuts, self.times), self._stalled_share(stop), drift, stop)
 
-    def drift(self) -> Score | None:
+    def drift(self, seconds: float = math.inf) -> Score | None:
         """After `finish`: the drift of the worst shot, or why there is none; None without `layers`."""
         if self._consistency is None:
             return None
         if self.times[-1] < MIN_VIDEO_SECONDS:
             return Score.missing(TOO_SHORT_FOR_DRIFT)
-        if not self.drifts:
+        if (drift := self._drift_before(seconds)) is None:
             return Score.missing(f"no shot moves for {MIN_SHOT_SECONDS:g} seconds" if self.content.moves else NOTHING_MOVES)
-        return Score(max(shot.late.drift for shot in self.drifts), len(self.drifts))
+        return Score(drift, len(self.drifts))
 
     def steadiness_cause(self) -> str:
         """Say what lowers the steadiness most, if there is one."""
@@ -236,21 +279,72 @@ class Inspector:
         """Say what lowers the consistency most, if there is one."""
         assert self._consistency is not None
         edits = deliberate_cuts(self.cuts, self.times)
-        kept = 100 * (1 - self._share_of(self.faults.num_stalled_frames()))
-        if kept < (self._consistency.score(edits, 0).value or 0):
-            return "it is partly frozen or blank"
-        return f"objects change their appearance, most at {self.times[self._consistency.worst_frame(edits)]:.1f} s"
+        changing = f"objects change their appearance, most at {self.times[self._consistency.worst_frame(edits)]:.1f} s"
+        kept_shares = {
+            changing: (self._consistency.score(edits, 0).value or 100) / 100,
+            "it is partly frozen or blank": 1 - self._stalled_share(self._frame),
+            ENDS_UNLIKE_START: self._consistency.lasting_share(self._drift_before(math.inf)),
+        }
+        return min(kept_shares, key=kept_shares.__getitem__)
 
-    def motion(self) -> float:
+    def motion(self, seconds: float = math.inf, start_seconds: float = 0.0) -> float:
         """After `finish`: the mean speed of the fastest cells, in percent of the picture's shorter side per second."""
-        seconds = self.times[-2] - self.times[0]
-        return 100 * self._moved_pixels / min(self.tracker.size) / seconds if seconds > 0 else 0.0
+        first, last = self._frames_in(start_seconds), self._frames_in(seconds) - 1
+        if last <= first or (duration := self.times[last] - self.times[first]) <= 0:
+            return 0.0
+        return 100 * math.fsum(self._moved_pixels[first + 1 : last + 1]) / min(self.tracker.size) / duration
+
+    def motion_loss(self, seconds: float = math.inf) -> float | None:
+        """After `finish`: by how much the end moves less than the start, in percent of the faster one; None for a short video."""
+        end = min(seconds, self.times[-1])
+        length = min(END_SECONDS, end / 2)
+        before, after = self.motion(length), self.motion(end, end - length)
+        return 100 * (before - after) / max(before, after, MIN_MOTION) if end >= MIN_VIDEO_SECONDS else None
 
     def _is_mostly_lost(self) -> bool:
         return self._allows_for_motion and sum(self._are_lost) > MAX_UNJUDGED * len(self._are_lost)
 
-    def _share_of(self, num_frames: float) -> float:
-        return min(num_frames / (self._frame + self._num_joined), 1)
+    def _frames_in(self, seconds: float) -> int:
+        return bisect.bisect_left(self.times, seconds, hi=self._frame)
+
+    def _share_of(self, num_frames: float, stop: int | None = None) -> float:
+        return min(num_frames / (self._frame + self._num_joined) * self._frame / (stop or self._frame), 1)
+
+    def _stalled_share(self, stop: int) -> float:
+        return self._share_of(self.faults.num_frames_of(self._stalling, stop), stop)
+
+    def _drift_before(self, seconds: float) -> float | None:
+        last = self._frames_in(seconds) - 1
+        return max(
+            (float(np.interp(last, each.frames, each.values)) for each in self.drifts if each.frames[0] <= last), default=None
+        )
+
+    def _follow_patches(self, meter: ConsistencyMeter, pixels: np.ndarray, changes: Changes, *, is_transition: bool) -> None:
+        """Let DINOv2 see the frame if it is due. It looks closely where a shot may end: just before, and for a while after."""
+        seconds, previous = self.times[-1], self._previous or changes
+        if self.is_at_cut or self._is_apart[-1] or detectors.is_lost(changes, previous):
+            self._add_key(meter.sample_closely(seconds))
+            self._drift.note_jump(is_cut=self.is_at_cut)
+        if is_transition:
+            self._drift.end_shot()
+        else:
+            self._add_key(meter.add(self._frame, seconds, pixels, changes, self.tracker.flow))
+
+    def _add_key(self, key: Key | None) -> None:
+        if key is not None:
+            self._drift.add(key)
+            if self._collapses is not None:
+                self._collapses.add(key)
+
+    def _finish_long_video(self) -> None:
+        if self._consistency is not None:
+            self._add_key(self._consistency.sample_closely(self.times[-1]))
+        self.drifts = self._drift.finish()
+        if self._collapses is not None and (collapse := self._collapses.finish(self.times[-1])):
+            self.drifts = with_collapse(self.drifts, collapse, self._frame - 1)
+        for kind, spans in ((STANDSTILL, self._standstills.spans), (REPETITION, self._repetitions.spans)):
+            for span in spans:
+                self.faults.note_whole(kind, span.start, span.stop)
 
     def _note_change(self, kind: str, first: int, last: int, heat: np.ndarray) -> None:
         """Note a change that takes several frames, and shows in the last of them."""
@@ -276,7 +370,6 @@ class Inspector:
         """End the shot before a transition, or begin the one after it. The cut lies in the middle."""
         if self._transition_start is None:
             self._transition_start = self._frame
-            self._drift.end_shot()
             self._end_repeats()
             self._shots.cut(self._frame)
         elif has_ended:
@@ -301,19 +394,18 @@ class Inspector:
         # The first step of a shot cannot be told to be sudden, and flames and waves change as much in every step.
         is_cut = detectors.is_cut(changes, last) and (last is not None or not keeps_layout)
         if not is_cut or keeps_layout:
-            self._meter.add(changes)
+            self._meter.add(self._frame, changes)
         if is_cut:
             self._is_at_cut = True
             if self._before_cut is None or self._frame - self.cuts[-1] > MAX_BROKEN_FRAMES:
                 self._before_cut = self._previous
             elif detectors.keeps_layout(changes, self._before_cut):
                 self._returns.add(self._frame)
-            self._drift.note_cut()
             self.cuts.append(self._frame)
             self._shots.cut(self._frame)
         else:
             self._shots.add(self._frame, changes, expected)
-            self._moved_pixels += _fastest_speed(changes)
+            self._moved_pixels[-1] = _fastest_speed(changes)
 
     def _end_repeats(self) -> None:
         count = self._num_repeats

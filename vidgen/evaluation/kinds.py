@@ -61,6 +61,7 @@ _CHANGING_OBJECTS = "objects change"
 OBJECT_CHANGE = "object_change"
 MELTING = "melting"
 DRIFT = "drift"
+STANDSTILL, REPETITION = "freezing", "repeating"
 CLASS_FLICKER, DEPTH_FLICKER, MATTE_FLICKER, FROZEN_MAP = "class_flicker", "depth_flicker", "matte_flicker", "frozen_map"
 KINDS = {
     "brightness_flicker": FaultKind(
@@ -121,6 +122,10 @@ KINDS = {
     "repeated_frames": FaultKind(
         "repeated frames", "Motion stutters: it stops for {frames}", "frames", _always(STUTTER_LOSS), min_frames=1
     ),
+    STANDSTILL: FaultKind(
+        "gradual freeze", "The motion dies away, and the video freezes for {frames}", "frames", _always(1), apart="it freezes"
+    ),
+    REPETITION: FaultKind("repetition", "The video repeats itself for {frames}", "frames", _always(1), apart="it repeats itself"),
     "dropped_frames": FaultKind(
         "dropped frames",
         "Frames are missing: motion jumps {amount:.1f} times as far as usual",

@@ -9,16 +9,18 @@ from typing import Literal
 from vidgen.errors import ConfigError
 from vidgen.evaluation.catalog import named_metrics
 from vidgen.evaluation.inputs import FramesLike
-from vidgen.evaluation.metrics.score import METRICS
+from vidgen.evaluation.metrics.score import METRICS, base_of
 from vidgen.evaluation.metrics.segmentation import InputRange, Segmenter
 from vidgen.evaluation.networks import WeightsFile
 from vidgen.evaluation.protocols import Protocol, ProtocolName, find_protocol
 from vidgen.evaluation.rates import MIN_COMMON_RATE
-from vidgen.evaluation.report import DINO_SCORES, FORMULA_SETS, INSPECTED_SCORES, LATEST_FORMULA, Gate
+from vidgen.evaluation.report import DINO_SCORES, FORMULA_SETS, INSPECTED_SCORES, LATEST_FORMULA, MOTION_LOSS, Gate
 from vidgen.media.arrays import ArrayFormat, ValueRange
 
 MIN_HEIGHT = 16
 MAX_FRAME_RATE = 1000
+SHORT_SECONDS = 10.5
+"""Ten seconds, and the further frames that many generators add."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -61,8 +63,10 @@ class Options:
         fail_on_melting: the same, but objects that melt are the only findings that count.
         consistency: whether to measure the consistency and the drift, and to look for objects that melt. True downloads DINOv2
             once, and so does a condition on them in `fail_if`. By default, it is on if DINOv2 is on this machine.
-        compare_fps: measure the steadiness of a faster video at this frame rate too, and count the worse value. By default,
-            it is the lowest rate among `result` and `compare`.
+        melting: whether DINOv2 looks for objects that melt or morph; "short" does so only in videos of up to ten seconds, or for
+            a gate on findings. That halves the time of a long video, and is the default of `rank_videos` and `compare_models`.
+        compare_fps: measure the steadiness and the consistency of a faster video at this frame rate too, and count the worse
+            values. By default, it is the lowest rate among `result` and `compare`.
         instances: instance maps or masks of the result's frames, to check that each object keeps its look. Label maps alone do
             that too, but do not tell touching objects apart.
         annotations: instead, the folder of annotations that was written with a street.
@@ -71,8 +75,8 @@ class Options:
         assumed_fps: the frame rate of folders and of frames in memory, on which the times of findings and some scores depend.
         protocol: measure as a paper does: "full-size" (PSNR and SSIM), "lai" (warping error), "tecogan" (tOF and tLP), "vbench"
             (flickering and consistencies) or "vid2vid" (FID). `report.provenance.protocol` lists what still differs.
-        formula: the version of the steadiness, with the consistency and the motion that belong to it. Version 2 counts fast
-            motion as unrest; choose it to compare with scores that were stored with it.
+        formula: the version of the scores. Choose 2 or 3 to compare with scores that were stored with it: their consistency
+            ignores slow decay, and version 2 counts fast motion as unrest.
         kind: what `result` holds; by default pictures, unless a path holds lossless label maps. Maps get the scores of
             `vidgen.evaluation.evaluate_maps`, which has further options.
 
@@ -108,6 +112,7 @@ class Options:
     fail_on_findings: bool = False
     fail_on_melting: bool = False
     consistency: bool | None = None
+    melting: bool | Literal["short"] = True
     compare_fps: Fraction | float | None = None
     instances: FramesLike | None = None
     annotations: str | Path | None = None
@@ -134,6 +139,8 @@ class Options:
             raise ConfigError("`fail_if`: has a condition on the consistency or the drift, which are turned off")
         if self.consistency is False and self.fail_on_melting:
             raise ConfigError("`fail_on_melting`: needs DINOv2, which is turned off with the consistency")
+        if self.melting is False and self.fail_on_melting:
+            raise ConfigError("`fail_on_melting`: needs `melting`, which is turned off")
 
     @property
     def paper(self) -> Protocol | None:
@@ -173,7 +180,7 @@ class Options:
         )
 
     def _gates(self, *keys: str) -> bool:
-        return any(Gate.parse(text).key in keys for text in self.fail_if)
+        return any(base_of(Gate.parse(text).key) in keys for text in self.fail_if)
 
     @property
     def asks_for_consistency(self) -> bool:
@@ -184,6 +191,10 @@ class Options:
     def gates_findings(self) -> bool:
         """Whether some or all findings fail the evaluation."""
         return self.fail_on_findings or self.fail_on_melting
+
+    def finds_melting(self, seconds: float | None) -> bool:
+        """Tell whether to look for objects that melt in a video of this length, which may be unknown."""
+        return self.melting if isinstance(self.melting, bool) else self.gates_findings or (seconds or 0) <= SHORT_SECONDS
 
     @property
     def frame_rate(self) -> Fraction | None:
@@ -205,7 +216,7 @@ class Options:
         """Whether to look for findings."""
         is_wanted = self.metrics in ("default", "all") if self.findings is None else self.findings
         is_needed = self.identity or self.has_instances or self.fail_on_findings or self.asks_for_consistency
-        return is_wanted or is_needed or self._gates(*INSPECTED_SCORES)
+        return is_wanted or is_needed or self._gates(*INSPECTED_SCORES, MOTION_LOSS)
 
     @property
     def has_instances(self) -> bool:

@@ -17,6 +17,7 @@ from vidgen.evaluation.metrics.score import base_of
 from vidgen.evaluation.protocols import find_protocol
 from vidgen.evaluation.rates import common_rate, rates_differ
 from vidgen.evaluation.report import CONSISTENCY, INSPECTED_SCORES, STEADINESS, TOO_SHORT_FOR_DRIFT, Report, aligned
+from vidgen.media.folders import with_subfolders
 from vidgen.media.frames import FrameSource, list_sources, open_source
 from vidgen.media.paths import few, split_cut
 from vidgen.system import progress
@@ -155,10 +156,16 @@ def rank_videos(places: Sequence[str | Path], *, rank_by: str = STEADINESS, **op
     Raises:
         InputError: unreadable videos leave fewer than two.
     """
-    clips = without_copies(list(dict.fromkeys(clip for place in places for clip in _clips_at(place))))
+    with with_subfolders(has_gate(options)):
+        clips = without_copies(list(dict.fromkeys(clip for place in places for clip in _clips_at(place))))
     reports, unreadable = measure_all(clips, options_for(rank_by, options))
     names = dict(zip(clips, short_names(clips), strict=True))
     return VideoRanking.of({names[clip]: report for clip, report in reports.items()}, unreadable, rank_by)
+
+
+def has_gate(options: Mapping[str, Any]) -> bool:
+    """Tell whether some options of `evaluate` vouch for all videos, so that none may be left out."""
+    return any(value for name, value in options.items() if name.startswith("fail_"))
 
 
 def _clips_at(place: str | Path) -> list[Path]:
@@ -216,7 +223,12 @@ def measure_all(clips: Sequence[Path], options: Mapping[str, Any]) -> tuple[dict
     if options.get("fps") is None and options.get("compare_fps") is None:
         options = {**options, "compare_fps": rate}
     reports, readable = {}, [clip for clip in clips if clip not in errors]
-    with keeping({}), side_by_side(partial(evaluate, **{**options, "findings": True}), readable, MAX_CLIPS_AT_ONCE) as results:
+    with (
+        keeping({}),
+        side_by_side(
+            partial(evaluate, **{"melting": "short", **options, "findings": True}), readable, MAX_CLIPS_AT_ONCE
+        ) as results,
+    ):
         for clip, result in zip(readable, progress.follow(results, "measuring videos", len(readable)), strict=True):
             try:
                 reports[clip] = result()

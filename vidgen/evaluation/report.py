@@ -60,9 +60,20 @@ STEADINESS, CONSISTENCY, MOTION = "steadiness", "consistency", "motion"
 INSPECTED_SCORES = (STEADINESS, CONSISTENCY, DRIFT, MOTION)
 DINO_SCORES = (CONSISTENCY, DRIFT)
 """Those that need DINOv2."""
+MOTION_LOSS, DECAY_ONSET = "motion_loss", "decay_onset"
+FIXED_SECONDS = (10, 20, 30, 60, 120, 240)
+"""At which the drift is given too, as `drift@10` and so on."""
+GATED_SCORES = (*INSPECTED_SCORES, MOTION_LOSS, *(f"{DRIFT}@{seconds}" for seconds in FIXED_SECONDS))
 NOTHING_MOVES = "nothing moves"
+ABLAZE = "it shows little but flames"
+UNFOLLOWED = "too little of it can be followed from frame to frame"
+ENDS_UNLIKE_START = "it ends unlike its start"
 TOO_SHORT_FOR_DRIFT = "it is shorter than five seconds"
-FORMULA_SETS = {2: {STEADINESS: 2, CONSISTENCY: 1, DRIFT: 1, MOTION: 1}, 3: {STEADINESS: 3, CONSISTENCY: 2, DRIFT: 1, MOTION: 2}}
+FORMULA_SETS = {
+    2: {STEADINESS: 2, CONSISTENCY: 1, DRIFT: 1, MOTION: 1},
+    3: {STEADINESS: 3, CONSISTENCY: 2, DRIFT: 1, MOTION: 2},
+    4: {STEADINESS: 3, CONSISTENCY: 3, DRIFT: 2, MOTION: 2},
+}
 """By the option `formula`, the version of each score. Add a set for any change after which stored values no longer compare."""
 LATEST_FORMULA = max(FORMULA_SETS)
 FORMULAS = FORMULA_SETS[LATEST_FORMULA]
@@ -231,15 +242,41 @@ class DriftCurve(_Part):
 
     start: NonNegativeFloat
     end: NonNegativeFloat
-    drift: NonNegativeFloat = Field(description="the mean of the values in the last third of the shot")
+    drift: NonNegativeFloat = Field(description="the score of the shot")
     times: list[NonNegativeFloat] = Field(min_length=1)
-    values: list[NonNegativeFloat] = Field(description="one for each time, of the three seconds before it")
+    values: list[NonNegativeFloat] = Field(description="one for each time; since version 2 of the drift, they rise to the score")
 
     @model_validator(mode="after")
     def _check_lengths(self) -> DriftCurve:
         if len(self.times) != len(self.values):
             raise ValueError("there must be one value for each time")
         return self
+
+
+class Timeline(_Part):
+    """The scores that the video would have if it ended at each of some times. Videos of other lengths are compared by them."""
+
+    times: list[NonNegativeFloat] = Field(description="seconds; the last is the end of the video", min_length=1)
+    scores: dict[str, list[float | None]] = Field(description="by name: a value for each time")
+
+    @model_validator(mode="after")
+    def _check_lengths(self) -> Timeline:
+        if any(len(values) != len(self.times) for values in self.scores.values()):
+            raise ValueError("there must be one value for each time")
+        return self
+
+    def at(self, key: str, seconds: float) -> float | None:
+        """Interpolate a score; None before its first value."""
+        known = [(time, value) for time, value in zip(self.times, self.scores.get(key, ()), strict=False) if value is not None]
+        return round(float(np.interp(seconds, *zip(*known, strict=True))), 1) if known and seconds >= known[0][0] else None
+
+    def lasting_drift(self, seconds: float, end_seconds: float = math.inf) -> float | None:
+        """Give the least drift from a time to the end, which is the value of the drift's curve."""
+        first, last = self.at(DRIFT, min(seconds, end_seconds)), self.at(DRIFT, end_seconds)
+        if first is None or last is None:
+            return None
+        between = (drift for time, drift in zip(self.times, self.scores[DRIFT], strict=True) if seconds < time < end_seconds)
+        return min(first, last, *(drift for drift in between if drift is not None))
 
 
 class Inspection(_Part):
@@ -273,7 +310,9 @@ class Inspection(_Part):
         max_length=4,
     )
     compared_rate: float | None = Field(
-        default=None, gt=0, description="a lower frame rate at which the steadiness was measured too; the worse value counts"
+        default=None,
+        gt=0,
+        description="a lower frame rate at which steadiness and consistency were measured too; the worse value counts",
     )
     consistency_withheld: str | None = Field(default=None, description="why there is no consistency, although it was measured")
     drift_withheld: str | None = Field(default=None, description="why there is no drift, although it was measured")
@@ -392,9 +431,17 @@ class Report(_Part):
         default=None, ge=0, description="decay of the worst shot, by DINOv2, 0 at best; null if withheld or not measured"
     )
     drift_curves: list[DriftCurve] = Field(default_factory=list, description="one for each shot that has a drift")
+    drift_at: dict[str, NonNegativeFloat] | None = Field(
+        default=None, description=f"by seconds: the curve of the drift at those of {FIXED_SECONDS} that the video reaches"
+    )
+    decay_onset: NonNegativeFloat | None = Field(default=None, description="seconds; the start of the first finding of drift")
     motion: float | None = Field(
         default=None, ge=0, description="speed of the fastest 5 % of the picture, in percent of its shorter side per second"
     )
+    motion_loss: float | None = Field(
+        default=None, ge=-100, le=100, description="percent by which the last five seconds move less than the first five"
+    )
+    timeline: Timeline | None = None
     findings: list[Finding] = Field(default_factory=list, description="the most severe first; empty for a clean video")
     objects: list[FollowedObject] | None = Field(default=None, description="absent without label maps or instance maps")
     inspection: Inspection | None = Field(default=None, description="absent if findings were not looked for")
@@ -509,6 +556,12 @@ class Report(_Part):
             scores[CONSISTENCY] = entry(value=self.consistency, reason=inspection.consistency_withheld)
         if self.drift is not None or inspection.drift_withheld:
             scores[DRIFT] = entry(value=self.drift, reason=inspection.drift_withheld, unit="points", better="low")
+        for seconds, drift in (self.drift_at or {}).items():
+            scores[f"{DRIFT}@{seconds}"] = entry(value=drift, unit="points", better="low")
+        if self.decay_onset is not None:
+            scores[DECAY_ONSET] = entry(value=self.decay_onset, unit="s")
+        if self.motion_loss is not None:
+            scores[MOTION_LOSS] = entry(value=self.motion_loss, unit="%", better="low")
         return self.metrics | scores
 
     def grouped_findings(self) -> list[list[Finding]]:
@@ -637,8 +690,8 @@ class Gate:
             raise ConfigError(
                 f"`fail_if` {text!r}: expected KEY, one of < <= > >=, and a number", hint="`fail_if` 'warp_error@1>0.02'"
             )
-        if base_of(gate.key) not in METRICS and gate.key not in INSPECTED_SCORES:
-            nearest = ", ".join(difflib.get_close_matches(gate.key, [*INSPECTED_SCORES, *METRICS], cutoff=0))
+        if base_of(gate.key) not in METRICS and gate.key not in GATED_SCORES:
+            nearest = ", ".join(difflib.get_close_matches(gate.key, [*GATED_SCORES, *METRICS], cutoff=0))
             raise ConfigError(f"`fail_if` {text!r}: no metric is called {gate.key!r}", hint=f"the most similar names are {nearest}")
         return gate
 

@@ -8,7 +8,7 @@ from vidgen.errors import printable
 from vidgen.evaluation.kinds import DRIFT, KINDS, OBJECT_CHANGE
 from vidgen.evaluation.metrics.drift import DECAYED, MIN_VIDEO_SECONDS
 from vidgen.evaluation.ranking import VideoRanking, short_names
-from vidgen.evaluation.report import STEADINESS, Finding, Inspection, Report
+from vidgen.evaluation.report import ENDS_UNLIKE_START, STEADINESS, Finding, Inspection, Report
 from vidgen.evaluation.severity import MODERATE, are_slight, counts_in_steadiness, is_low, is_noise
 from vidgen.system.platforms import quoted
 
@@ -73,6 +73,8 @@ def caveats(report: Report) -> list[str]:
     inspection = report.inspection
     if inspection is not None and not inspection.melting and report.is_judged:
         unchecked = "Objects were not checked for melting" if report.objects or inspection.identity else "Objects were not checked"
+        if report.drift is not None:
+            return [*lines, "Objects were not checked for melting."]
         if (inspection.duration or 0) >= MIN_VIDEO_SECONDS:
             unchecked += ", nor was slow decay"
         lines.append(unchecked + (", since DINOv2 has not been downloaded." if inspection.lacks_network else "."))
@@ -158,10 +160,10 @@ def _conclusion(report: Report, inspection: Inspection) -> str:
         return f"Cannot tell from {length}.{score}"
     if is_low(report.steadiness):
         return f"Restless, although no single fault stands out in {length}.{score}"
+    if is_unexplained or inspection.consistency_cause == ENDS_UNLIKE_START:
+        return f"No fault found in {length}, but {ENDS_UNLIKE_START}.{score}"
     if is_low(report.consistency):
         return f"Little flicker, but {_LOW_CONSISTENCY} in {length}.{score}"
-    if is_unexplained:
-        return f"No fault found in {length}, but it ends unlike its start.{score}"
     last = " or popping" if report.drift is None else ", popping or drift"
     return f"Steady: no flicker, boiling or sticking texture, stutter{last} found in {length}.{score}"
 
@@ -196,9 +198,7 @@ def _beyond_the_score(report: Report) -> list[str]:
     if report.steadiness is None or is_low(report.steadiness) or not titles:
         return []
     text = f"Steadiness rates flicker and stutter, and hardly counts the {' or the '.join(titles)}."
-    if report.consistency is not None and KINDS[DRIFT].title in titles:
-        text += " Consistency compares only frames that are close in time."
-    elif report.consistency is not None and not is_low(report.consistency):
+    if report.consistency is not None and not is_low(report.consistency) and KINDS[DRIFT].title not in titles:
         text += " Consistency rates how things keep their look, on average over the whole video."
     return [text]
 

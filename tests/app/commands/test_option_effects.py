@@ -120,7 +120,11 @@ UNSEEN = {
     **{name: {"seed": "so few patches are all compared"} for name in ("super-resolve", "edit-image", "harmonize", "paint")},
     "translate runs/street": {"work_size": "both are equal", "no_footage": "it has none", "seed": "it draws no noise"},
     "translate street": {"look_ahead": "the drive is shorter"},
-    "evaluate": {"table": "JSON has all scores", "compare_fps": "the clip is too short for a steadiness"},
+    "evaluate": {
+        "table": "JSON has all scores",
+        "compare_fps": "the clip is too short for a steadiness",
+        "melting": "it needs DINOv2",
+    },
     "export": {"with_frames": "the model has none"},
     "models slim": {"with_frames": "the model has none"},
     "edit-labels": {"seed": "the model has no styles"},

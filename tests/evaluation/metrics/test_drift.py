@@ -9,13 +9,16 @@ import skimage.data
 
 from tests.evaluation.metrics.test_letterbox import saved
 from tests.evaluation.test_findings import PHOTO, inspect, pan
+from tools.benchmarks import ruins
 from vidgen.app.cli import main
 from vidgen.app.pages.findings import draw
 from vidgen.errors import PartialFailure
 from vidgen.evaluation import answer
 from vidgen.evaluation.decay import decay_finding
-from vidgen.evaluation.metrics.drift import DECAYED, Change, DriftMeter, Patches, ShotDrift, change_between
+from vidgen.evaluation.metrics.collapse import Collapse, CollapseFinder
+from vidgen.evaluation.metrics.drift import COLLAPSED, DECAYED, Change, DriftMeter, ShotDrift, change_between, with_collapse
 from vidgen.evaluation.metrics.letterbox import Letterbox
+from vidgen.evaluation.metrics.patches import Key, Patches
 from vidgen.evaluation.report import Finding
 from vidgen.media.frames import open_source
 
@@ -35,9 +38,9 @@ def drifts_of(frames: list[Patches | None], rate: float = 3, cuts: tuple[int, ..
     meter = DriftMeter()
     for index, frame in enumerate(frames):
         if index in cuts:
-            meter.note_cut()
+            meter.note_jump(is_cut=True)
         if frame is not None:
-            meter.add(index, index / rate, frame)
+            meter.add(Key(index, index / rate, frame))
     return meter.finish()
 
 
@@ -45,18 +48,17 @@ def test_a_common_shift_counts_in_full_and_new_places_do_not() -> None:
     assert change_between(patches(), patches(shift=0.2)).shift == pytest.approx(20)
     assert change_between(patches(), patches(tint=20)).shift == pytest.approx(5)
     moved = Patches(*(values[::-1] for values in patches()))
-    assert change_between(patches(), moved).drift == pytest.approx(0, abs=1e-6)
+    assert change_between(patches(), moved).distance == pytest.approx(0, abs=1e-6)
     with_new = change_between(patches(), Patches.joined([patches(scene=1), moved]))
     assert with_new.shift == pytest.approx(0)
-    assert 15 < with_new.drift < 25  # half of its patches are new
+    assert 15 < with_new.distance < 25  # half of its patches are new
 
 
 def test_things_that_only_leave_or_only_arrive_are_no_shift() -> None:
     crowded = Patches.joined([patches(), patches(1, shift=1), patches(2, shift=1)])
     for start, end in ((crowded, patches()), (patches(), crowded)):
         change = change_between(start, end)
-        assert change.drift > DECAYED
-        assert not change.is_decay(DECAYED)
+        assert change.drift() < DECAYED < change.distance
 
 
 def test_shade_is_no_change_of_color() -> None:
@@ -74,14 +76,56 @@ def test_a_high_drift_without_a_finding_is_not_called_steady() -> None:
 
 def test_each_shot_is_compared_with_its_own_start_but_a_jump_within_a_scene_begins_none() -> None:
     sound, decaying = drifts_of([patches()] * 15 + [patches(1, shift=0.3 * (step > 5)) for step in range(30)], cuts=(15, 21))
-    assert (sound.first, sound.last, sound.has_decayed) == (0, 14, False)
-    assert (decaying.first, decaying.has_decayed) == (15, True)
-    assert decaying.late.shift == pytest.approx(30)
+    assert (sound.first, sound.last, sound.onset) == (0, 14, None)
+    assert decaying.first == 15
+    assert decaying.drift == change_between(patches(), patches(shift=0.3)).drift() > DECAYED
 
 
 def test_a_stretch_that_is_frozen_counts_for_its_time() -> None:
     (shot,) = drifts_of([patches()] * 15 + [None] * 40 + [patches(shift=0.2)])
-    assert shot.late.shift == pytest.approx(20)
+    assert shot.drift == change_between(patches(), patches(shift=0.2)).drift()
+
+
+def test_the_curve_crosses_the_line_only_if_the_shot_has_decayed() -> None:
+    (passing,) = drifts_of([patches()] * 6 + [patches(shift=0.3)] * 15 + [patches()] * 30)
+    assert max(passing.values) > DECAYED > max(passing.curve) == passing.drift
+    assert passing.onset is None
+    (lasting,) = drifts_of([patches()] * 30 + [patches(shift=0.3)] * 30)
+    assert lasting.curve == sorted(lasting.curve)
+    assert lasting.curve[-1] == lasting.drift > DECAYED
+    assert 30 <= lasting.onset <= 36
+
+
+RUIN = 7
+BLACK = patches(8)._replace(colors=np.zeros((NUM_PATCHES, 3)), detail=np.zeros(NUM_PATCHES))
+
+
+@pytest.mark.parametrize(
+    ("shots", "collapse"),
+    [
+        ([(patches(), 6), (patches(RUIN), 1)], Collapse(5, 6)),
+        ([(patches(), 3), (patches(RUIN), 2), (patches(1), 3)], Collapse(2, 3)),
+        ([(patches(), 5), (BLACK, 3)], Collapse(4, 5)),
+        ([(patches(), 4), (patches(1), 4)], None),  # an edit
+        ([(patches(), 3), (patches(RUIN), 1), (patches(), 3)], None),  # a hand before the lens
+        ([(patches(), 20), (BLACK, 3)], None),  # the end of a film
+        ([(patches(), 3), (BLACK, 3), (patches(1), 3)], None),
+        ([(patches(RUIN), 4), (BLACK, 4)], None),  # an abstract film
+    ],
+)
+def test_a_ruin_that_lasts_is_a_collapse(shots: list[tuple[Patches, int]], collapse: Collapse | None) -> None:
+    finder, frames = CollapseFinder(lambda *_: patches(RUIN).last), [frame for frame, count in shots for _ in range(count)]
+    for index, frame in enumerate(frames):
+        finder.add(Key(index, index, frame))
+    assert finder.finish(len(frames)) == collapse
+
+
+@pytest.mark.parametrize("length", [2, 15])
+def test_a_collapse_continues_its_shot_with_the_worst_drift(length: int) -> None:
+    shots = drifts_of([patches()] * length + [patches(RUIN)] * 15, cuts=(length,))
+    (shot,) = with_collapse(shots, Collapse(length - 1, length), length + 14)
+    assert (shot.onset, shot.last, shot.drift) == (length, length + 14, COLLAPSED)
+    assert shot.curve[-3:] == [0, COLLAPSED, COLLAPSED]
 
 
 def test_changes_are_named_by_their_size_and_there_is_always_one() -> None:
@@ -112,6 +156,8 @@ def test_decay_is_found_dated_named_and_shown(real_weights, tmp_path: Path) -> N
     assert {"colors saturate", "detail melts"} <= set(finding.changes)
     assert answer(report)[1].startswith(f"The picture decays from {finding.start:.1f} s on: ")
     assert report.faults == [f"drift is {report.drift:g}, which is > 18"]
+    assert (report.decay_onset, report["drift@10"]) == (finding.start, report.drift)
+    assert report.consistency < 50 < report.timeline.at("consistency", 3)
     (curve,) = report.drift_curves
     assert curve.values[0] < DECAYED / 2 < DECAYED < curve.values[-1]
     report.save(tmp_path / "scores.json")
@@ -132,6 +178,25 @@ def test_two_sound_shots_do_not_drift_and_a_source_excuses_its_own_decay(real_we
     report = inspect(decaying, source=decaying, assumed_fps=3)
     assert report.drift > DECAYED
     assert "drift" not in [finding.kind for finding in report.findings]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("ruin", [ruins.mush, ruins.fog])
+def test_a_picture_that_falls_apart_has_the_worst_scores_but_not_by_the_earlier_formula(real_weights, ruin: ruins.Ruin) -> None:
+    frames = swaying(8, 2)
+    frames[13:] = ruin(frames[12], np.random.default_rng(0)).clip(0, 255)
+    report = inspect(frames, assumed_fps=2, melting=False)
+    assert (report.drift, report.consistency, report.decay_onset) == (COLLAPSED, 0, 6.5)
+    assert answer(report)[1].startswith("The picture decays from 6.5 s on: it collapses (severe")
+    if ruin is ruins.mush:
+        assert inspect(frames, assumed_fps=2, melting=False, formula=3).drift < DECAYED
+
+
+@pytest.mark.long
+def test_looking_for_objects_changes_no_score_and_long_videos_of_a_ranking_go_without(real_weights, tmp_path: Path) -> None:
+    whole, short = (inspect(saved(tmp_path / f"{melting}.mp4", swaying(11, 2), 2), melting=melting) for melting in (True, "short"))
+    assert whole.timeline == short.timeline
+    assert (whole.inspection.melting, answer(short)[-1]) == (True, "Objects were not checked for melting.")
 
 
 @pytest.mark.long

@@ -8,7 +8,7 @@ import re
 import sys
 import webbrowser
 from collections.abc import Callable, Hashable, Mapping, Sequence
-from dataclasses import fields, replace
+from dataclasses import fields
 from fractions import Fraction
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Literal
@@ -112,10 +112,12 @@ class Evaluate(MapInputs, KindTask):
     """Print all scores after the answer."""
     consistency: bool | None = None
     """Score consistency and drift, and find objects that melt; downloads DINOv2 once.  [default: if it is on this machine]"""
+    melting: bool | None = None
+    """Look for objects that melt, which doubles the time.  [default: not in videos of over 10 s that are ranked or stored by -o]"""
     rank_by: Literal["steadiness", "consistency", "drift"] = "steadiness"
     """Rank several videos by this score. Consistency suits the clips of one generator, and drift suits long videos."""
-    formula: Annotated[int, pydantic.Field(ge=2, le=3), Option("2|3")] = 3
-    """Version of the steadiness and its companion scores; 2 compares with earlier reports, but punishes fast motion."""
+    formula: Annotated[int, pydantic.Field(ge=2, le=4), Option("2|3|4")] = 4
+    """Version of the scores; 2 and 3 compare with earlier reports, but their consistency ignores slow decay."""
     identity: bool = False
     """Also check that the subject stays the same; downloads DINOv2 once."""
     fail_on_findings: bool = False
@@ -145,7 +147,7 @@ class Evaluate(MapInputs, KindTask):
     fps: Annotated[Rate | None, Option("RATE")] = None
     """Resample all inputs to this frame rate first (the frame shown at each time)."""
     compare_fps: Annotated[Rate | None, Option("RATE")] = None
-    """Measure steadiness at this lower frame rate too; the worse value counts.  [default: the lowest of the ranked videos]"""
+    """Score videos at this lower frame rate too; the worse values count.  [default: the lowest of the ranked videos]"""
     pretrained: MetricNetworks = ()
     segmenter: Annotated[str | None, Option("NET")] = None
     """Segmentation network: TorchScript, .onnx, or MODULE:FUNCTION. Its code is run."""
@@ -371,10 +373,12 @@ class Evaluate(MapInputs, KindTask):
                 "`per_frame`: only supported for one video", hint="use -o instead; each video's JSON has its per-frame values"
             )
         places = [*self.clips, *others.values()]
+        if self.melting is None:  # rankings have a default of their own
+            options = {name: value for name, value in options.items() if name != "melting"}
         if self._compares_models():
             comparison = compare_models(*places, rank_by=self.rank_by, **options)
             names = (*comparison.names[: len(self.clips)], *others)
-            return replace(comparison, names=names) if len(set(names)) == len(names) else comparison
+            return comparison.renamed(names) if len(set(names)) == len(names) else comparison
         if others:
             raise ConfigError(
                 "`compare`: needs one video as input, or only folders of videos",
@@ -414,6 +418,7 @@ class Evaluate(MapInputs, KindTask):
             "cache": None if self.no_cache else self.cache or Options.cache,
             "findings": self.open_ or None,
             "consistency": True if self.paper and self.consistency is None else self.consistency,
+            "melting": ("short" if self.out else True) if self.melting is None else self.melting,
         }
 
     def _write(self, rows: Mapping[str, Report], result: Report | VideoRanking | ModelComparison) -> None:

@@ -3,26 +3,29 @@
 Each patch of the first `START_SECONDS` is matched with the most similar patch of the last `WINDOW_SECONDS`, wherever that lies, and
 each of those with the most similar patch of the start.
 
-    drift = 100 mean cosine distance to the matches + SHIFT_WEIGHT shift
+    distance = 100 mean cosine distance to the matches + SHIFT_WEIGHT shift
     shift = 100 sqrt(forward . backward) + COLOR_WEIGHT mean distance of the colors of the matches, at equal lightness
+    drift = min(distance, max(DECAYED tanh(distance / DECAYED), DECAYED + SHIFT_SLOPE (shift - MIN_SHIFT)))
 
-The first term sees any change, new scenery included. The shift tells decay from that. `forward` and `backward` are the mean
-differences of DINOv2's early features, later minus earlier, over the matches of either direction. Those of new poses and passing
-scenery point anywhere, and mostly cancel. A thing that leaves shows only in one mean, and a thing that arrives in the other.
-Decay changes the texture of everything in the same way, so both agree. tools/benchmarks/bench_drift.py measures the score.
+The distance sees any change, new scenery included. The shift tells decay from that, and without it the drift stays below
+`DECAYED`. `forward` and `backward` are the mean differences of DINOv2's early features, later minus earlier, over the matches of
+either direction. Those of new poses and passing scenery point anywhere, and mostly cancel. A thing that leaves shows only in one
+mean, and a thing that arrives in the other. Decay changes the texture of everything in the same way, so both agree.
+
+In version 1 of the formula, the drift is the distance, and only a finding needs the shift. tools/benchmarks/bench_drift.py measures
+the score.
 """
 
+import bisect
 from collections import deque
 from collections.abc import Sequence
 from typing import NamedTuple
 
-import cv2
 import numpy as np
 
-from vidgen.media.imaging.masks import blurred
+from vidgen.evaluation.metrics.collapse import Collapse
+from vidgen.evaluation.metrics.patches import OTHER_SCENE_DISTANCE, SAME_SCENE_DISTANCE, Key, Patches, scene_distance
 
-DEPTHS = (3, 6, None)
-"""The blocks of DINOv2 after which the features describe texture, parts of things, and things."""
 START_SECONDS = 1.6
 WINDOW_SECONDS = 3.0
 """Long enough for the poses of the start to come round again."""
@@ -37,69 +40,28 @@ LATE_SHARE = 1 / 3
 COLOR_WEIGHT, SHIFT_WEIGHT = 0.25, 0.25
 NUM_COLOR_MATCHES = 5
 """The closest color among so many matches counts, since these features hardly tell a red thing from a blue one."""
-STRUCTURE_LIGHTNESS = 2.0
-"""Contrast in CIELAB's L at which a patch counts half."""
-DECAYED, RUINED = 18.0, 30.0
-"""The scores from which a drift is reported, and is severe."""
+DECAYED, RUINED, COLLAPSED = 18.0, 30.0, 100.0
+"""The scores from which a drift is reported and is severe, and that of a collapse."""
 MIN_SHIFT = 13.0
-"""Below it, a drift may be only new scenery, and is no finding."""
-SAME_SCENE_DISTANCE, OTHER_SCENE_DISTANCE = 0.35, 0.5
-"""Of the last features of successive frames. Below the first, a cut is only a jump within the shot; above the second, there is
-a cut even if fast motion hides it."""
+"""Below it, a distance may be only new scenery."""
+SHIFT_SLOPE = 3.0
+"""Steep, so that a clear shift leaves the distance as it is, but no step, so that encoding a video again changes little."""
 COLOR_LEVELS, CONTRAST_RATIO, DETAIL_RATIO, SUBJECT_DISTANCE = 5.0, 1.15, 1.2, 0.35
 """From which a change is named: in CIELAB, as ratios, and as the cosine distance of the most changed quarter of the patches."""
-_FINE_SIGMA, _COARSE_SIGMA = 1, 4
 _TINY = 1e-3
-
-
-class Patches(NamedTuple):
-    """The patches of one or more frames.
-
-    Attributes:
-        early, middle, last: [N,C], DINOv2's features of length 1, at the `DEPTHS`.
-        colors: [N,3], CIELAB.
-        detail: [N], RMS of the finest lightness.
-        weights: [N], from 0 for a flat or covered patch, whose features say little, to 1.
-    """
-
-    early: np.ndarray
-    middle: np.ndarray
-    last: np.ndarray
-    colors: np.ndarray
-    detail: np.ndarray
-    weights: np.ndarray
-
-    @staticmethod
-    def of(pixels: np.ndarray, features: Sequence[np.ndarray], uncovered: np.ndarray) -> Patches:
-        """Describe a frame as DINOv2 saw it; `uncovered` [rows,columns] is the share of each patch that no overlay hides."""
-        grid = uncovered.shape[::-1]
-        lab = cv2.cvtColor(pixels.astype(np.float32) / 255, cv2.COLOR_RGB2Lab)
-        lightness = np.ascontiguousarray(lab[..., 0])
-        soft = blurred(lightness, _FINE_SIGMA)
-        bands = lightness - soft, soft - blurred(lightness, _COARSE_SIGMA)
-        fine, coarse = (np.sqrt(cv2.resize(band**2, grid, interpolation=cv2.INTER_AREA)).ravel() for band in bands)
-        weights = uncovered.ravel() * (fine + coarse) / (fine + coarse + STRUCTURE_LIGHTNESS)
-        early, middle, last = features
-        colors = cv2.resize(lab, grid, interpolation=cv2.INTER_AREA).reshape(-1, 3)
-        return Patches(early, middle, last, colors, fine, weights + _TINY)
-
-    @staticmethod
-    def joined(frames: Sequence[Patches]) -> Patches:
-        """Put the patches of several frames together."""
-        return Patches(*map(np.concatenate, zip(*frames, strict=True)))
 
 
 class Change(NamedTuple):
     """How the patches of a window differ from those of the start.
 
     Attributes:
-        drift, shift: see the formula.
+        distance, shift: see the formula.
         color, chroma: in CIELAB, the distance to the matches, and what the picture has gained.
         contrast, detail: logarithms of their ratios.
         subject: see `SUBJECT_DISTANCE`.
     """
 
-    drift: float
+    distance: float
     shift: float
     color: float
     chroma: float
@@ -107,9 +69,11 @@ class Change(NamedTuple):
     detail: float
     subject: float
 
-    def is_decay(self, limit: float) -> bool:
-        """Tell whether the drift reaches a limit, with a shift in proportion to it."""
-        return self.drift >= limit and self.shift >= MIN_SHIFT * limit / DECAYED
+    def drift(self, weight: float = 1.0) -> float:
+        """Apply the formula to a share of the distance and the shift."""
+        distance, shift = weight * self.distance, weight * self.shift
+        limit = max(DECAYED * np.tanh(distance / DECAYED), DECAYED + SHIFT_SLOPE * (shift - MIN_SHIFT))
+        return round(float(min(distance, limit, COLLAPSED)), 1)
 
     def in_words(self) -> list[str]:
         """Name what changes, the largest change first; always at least one."""
@@ -125,82 +89,137 @@ class Change(NamedTuple):
 
 
 class ShotDrift(NamedTuple):
-    """The drift of the frames from `first` to `last`: its curve at some `frames`, and the `Change` of its late part and end."""
+    """The drift of the frames from `first` to `last`.
+
+    Attributes:
+        values: at each of some `frames`, the score that the shot would have if it ended there.
+        curve: at the same frames, what is plotted: the part of that score that lasts to the end.
+        onset: the frame from which the shot decays; None if it does not.
+        changes: what changes, in words.
+    """
 
     first: int
     last: int
     frames: list[int]
     values: list[float]
-    late: Change
-    end: Change
+    curve: list[float]
+    onset: int | None
+    changes: list[str]
 
     @property
-    def has_decayed(self) -> bool:
-        """Whether its late part has, or its very end is ruined."""
-        return self.late.is_decay(DECAYED) or self.end.is_decay(RUINED)
+    def drift(self) -> float:
+        """The score."""
+        return self.values[-1]
 
 
-class _Key(NamedTuple):
+class _Point(NamedTuple):
+    """The `change` of the window that ends with a frame, and has another in its `middle`."""
+
     frame: int
     seconds: float
-    patches: Patches
+    middle: int
+    change: Change
 
 
 class DriftMeter:
-    """Takes a few frames of each second, and keeps those of the start of a shot and of the last window."""
+    """Takes a few frames of each second, or a pair now and then, and keeps those of the start of a shot and of the last window.
 
-    def __init__(self) -> None:
+    Args:
+        version: of the formula.
+    """
+
+    def __init__(self, version: int = 2) -> None:
+        self._version = version
         self._shots: list[ShotDrift] = []
-        self._start: list[_Key] = []
-        self._window: deque[_Key] = deque()
-        self._curve: list[tuple[int, float, Change]] = []
-        self._has_jumped = False
+        self._start: list[Key] = []
+        self._window: deque[Key] = deque()
+        self._points: list[_Point] = []
+        self._max_distance = np.inf
 
-    def note_cut(self) -> None:
+    def note_jump(self, *, is_cut: bool) -> None:
         """End the shot, if the next frame shows another scene."""
-        self._has_jumped = True
+        self._max_distance = min(self._max_distance, SAME_SCENE_DISTANCE if is_cut else OTHER_SCENE_DISTANCE)
 
-    def add(self, frame: int, seconds: float, patches: Patches) -> None:
+    def add(self, key: Key) -> None:
         """Take the next of those frames."""
-        limit = SAME_SCENE_DISTANCE if self._has_jumped else OTHER_SCENE_DISTANCE
-        if self._start and _scene_distance(self._latest.patches, patches) > limit:
+        if self._version == 1:
+            self.note_jump(is_cut=False)
+        if self._start and scene_distance(self._latest.patches, key.patches) > self._max_distance:
             self.end_shot()
-        self._has_jumped = False
-        key = _Key(frame, seconds, patches)
-        if not self._start or seconds - self._start[0].seconds < START_SECONDS:
+        self._max_distance = np.inf
+        if not self._start or key.seconds - self._start[0].seconds < START_SECONDS:
             self._start.append(key)
             return
+        begins_pair = self._version > 1 and self._ends_at_point and key.seconds - self._latest.seconds >= CURVE_SECONDS
         self._window.append(key)
-        while seconds - self._window[0].seconds > WINDOW_SECONDS:
+        while key.seconds - self._window[0].seconds > WINDOW_SECONDS:
             self._window.popleft()
-        if not self._curve or seconds - self._curve[-1][1] >= CURVE_SECONDS:
-            self._extend_curve()
+        if not self._points or (key.seconds - self._points[-1].seconds >= CURVE_SECONDS and not begins_pair):
+            self._add_point()
 
     def finish(self) -> list[ShotDrift]:
         """List the shots that are long enough to be judged."""
         self.end_shot()
         return self._shots
 
-    @property
-    def _latest(self) -> _Key:
-        return (self._window or self._start)[-1]
-
-    def _extend_curve(self) -> None:
-        start, window = (Patches.joined([each.patches for each in keys]) for keys in (self._start, self._window))
-        self._curve.append((self._latest.frame, self._latest.seconds, change_between(start, window)))
-
     def end_shot(self) -> None:
         """End the shot, whatever follows."""
-        if self._curve and (duration := self._latest.seconds - self._start[0].seconds) >= MIN_SHOT_SECONDS:
-            if self._curve[-1][0] != self._latest.frame:
-                self._extend_curve()
-            frames, times, changes = zip(*self._curve, strict=True)
-            # A frozen stretch has no frames here, so each counts for the time since the one before it.
-            late_times = np.clip([self._start[-1].seconds, *times], times[-1] - LATE_SHARE * duration, None)
-            late = Change(*map(float, np.average(changes, axis=0, weights=np.diff(late_times))))
-            values = [each.drift for each in changes]
-            self._shots.append(ShotDrift(self._start[0].frame, frames[-1], list(frames), values, late, changes[-1]))
-        self._start, self._window, self._curve = [], deque(), []
+        if self._points and self._latest.seconds - self._start[0].seconds >= MIN_SHOT_SECONDS:
+            if not self._ends_at_point:
+                self._add_point()
+            self._shots.append(self._judged())
+        self._start, self._window, self._points = [], deque(), []
+
+    @property
+    def _latest(self) -> Key:
+        return (self._window or self._start)[-1]
+
+    @property
+    def _ends_at_point(self) -> bool:
+        return bool(self._points) and self._points[-1].frame == self._latest.frame
+
+    def _add_point(self) -> None:
+        start, window = (Patches.joined([each.patches for each in keys]) for keys in (self._start, self._window))
+        middle = (self._window[0].frame + self._latest.frame) // 2
+        self._points.append(_Point(self._latest.frame, self._latest.seconds, middle, change_between(start, window)))
+
+    def _judged(self) -> ShotDrift:
+        frames, times, middles, changes = zip(*self._points, strict=True)
+        bounds, table = np.array([self._start[-1].seconds, *times]), np.array(changes)
+        lates = []
+        for end in times:  # a frozen stretch has no frames here, so each counts for the time since the one before it
+            weights = np.diff(bounds.clip(end - LATE_SHARE * (end - self._start[0].seconds), end))
+            lates.append(Change(*map(float, np.average(table, axis=0, weights=weights))))
+        # A ruined end counts although it is short.
+        values = [max(late.drift(), now.drift(DECAYED / RUINED)) for late, now in zip(lates, changes, strict=True)]
+        onset = middles[_start_of_rise([each.drift() for each in changes])] if values[-1] >= DECAYED else None
+        curve = lasting(values)
+        if self._version == 1:
+            values, curve = ([round(each.distance, 1) for each in series] for series in (lates, changes))
+        return ShotDrift(self._start[0].frame, frames[-1], list(frames), values, curve, onset, lates[-1].in_words())
+
+
+def lasting(values: Sequence[float]) -> list[float]:
+    """Lower each value to the least that follows it, since a change that goes back is no decay."""
+    return np.minimum.accumulate(values[::-1])[::-1].tolist()
+
+
+def _start_of_rise(values: Sequence[float]) -> int:
+    """Find the place from which values stay at `DECAYED` up to their peak."""
+    return max((index + 1 for index in range(int(np.argmax(values))) if values[index] < DECAYED), default=0)
+
+
+def with_collapse(shots: Sequence[ShotDrift], collapse: Collapse, last: int) -> list[ShotDrift]:
+    """Let the shot that collapses go on to the `last` frame of the video, with the worst drift."""
+    earlier = [shot for shot in shots if shot.last < collapse.sound]
+    shot = next((each for each in shots if each.first <= collapse.sound <= each.last), None)
+    shot = shot or ShotDrift(collapse.sound, collapse.sound, [], [], [], None, [])
+    count = bisect.bisect_left(shot.frames, collapse.sound)
+    frames = [*shot.frames[:count], collapse.sound, *dict.fromkeys([collapse.first, last])]
+    values = [*shot.values[:count], shot.values[count - 1] if count else 0.0]
+    values += [COLLAPSED] * (len(frames) - len(values))
+    onset = shot.onset if shot.onset is not None and values[count] >= DECAYED else collapse.first
+    return [*earlier, ShotDrift(shot.first, last, frames, values, lasting(values), min(onset, collapse.first), ["it collapses"])]
 
 
 def change_between(start: Patches, window: Patches) -> Change:
@@ -239,7 +258,3 @@ def _look(patches: Patches) -> tuple[float, float, float]:
     """Measure the chroma, the contrast and the detail of whole frames."""
     chroma = np.linalg.norm(patches.colors[:, 1:], axis=1).mean()
     return float(chroma), float(patches.colors[:, 0].std()) + _TINY, float(patches.detail.mean()) + _TINY
-
-
-def _scene_distance(before: Patches, after: Patches) -> float:
-    return float(np.average(1 - (before.last @ after.last.T).max(axis=1), weights=before.weights))

@@ -22,8 +22,9 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from vidgen.evaluation.metrics.consistency import PATCH_PIXELS, PatchFeatures
+from vidgen.evaluation.metrics.consistency import PATCH_PIXELS
 from vidgen.evaluation.metrics.detectors.cues import MAX_SPEED
+from vidgen.evaluation.metrics.patches import PatchFeatures
 from vidgen.evaluation.metrics.transients import distances_nearby
 from vidgen.media.imaging.motion import warp
 

@@ -12,6 +12,7 @@ frame, cells count by how well they are followed; a frame that is redrawn everyw
 And fast motion excuses some change, because it blurs and because the flow misplaces it.
 """
 
+import bisect
 from array import array
 from collections import deque
 from functools import partial
@@ -62,16 +63,18 @@ class SteadinessMeter:
         self._row = partial(_row, allows_for_motion=allows_for_motion)
         self._recent: deque[Changes] = deque(maxlen=2)
         self._rows = array("f")
+        self._frames = array("i")
 
-    def add(self, step: Changes) -> None:
-        """Take the next step; it is measured once the one after it is known."""
+    def add(self, frame: int, step: Changes) -> None:
+        """Take the step to a frame; it is measured once the one after it is known."""
+        self._frames.append(frame)
         if self._recent:
             self._rows.extend(self._row(self._recent[0], self._recent[-1], step))
         self._recent.append(step)
 
-    def score(self, lost_share: float) -> Score:
-        """The steadiness, or the reason why there is none."""
-        unrests, contrasts, changes, *_ = self._columns()
+    def score(self, lost_share: float, stop: float = np.inf) -> Score:
+        """The steadiness of the frames before `stop`, or the reason why there is none."""
+        unrests, contrasts, changes, *_ = self._columns()[:, : bisect.bisect_left(self._frames, stop)]
         if len(changes) < MIN_STEPS:
             return Score.missing(f"it has fewer than {MIN_STEPS + 1} frames that follow each other")
         weights = np.minimum(changes, np.quantile(changes, FULL_WEIGHT_QUANTILE)) + _TINY
@@ -90,7 +93,7 @@ class SteadinessMeter:
 
     def _columns(self) -> np.ndarray:
         last = self._row(self._recent[0], self._recent[-1], self._recent[0]) if self._recent else ()
-        return np.reshape([*self._rows, *last], (-1, 3 + len(CAUSES))).T
+        return np.append(self._rows, last).reshape(-1, 3 + len(CAUSES)).T
 
 
 def unrest(before: Changes, step: Changes, after: Changes, hastes: np.ndarray | float = 0.0) -> np.ndarray:

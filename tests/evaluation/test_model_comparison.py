@@ -3,18 +3,21 @@
 import csv
 from functools import cache
 from pathlib import Path
+from typing import Any
 
+import numpy as np
 import pytest
 
 from tests.evaluation.test_findings import inspect, pan
 from tests.media_clips import smooth_frames, write_clip
 from vidgen.app.cli import main
 from vidgen.app.pages.paper import paper_files
-from vidgen.errors import PartialFailure
+from vidgen.errors import InputError, PartialFailure
 from vidgen.evaluation import Report, compare_models, networks
-from vidgen.evaluation.intervals import share_of
+from vidgen.evaluation.intervals import mean_of, share_of
 from vidgen.evaluation.model_comparison import ModelComparison
-from vidgen.evaluation.report import DriftCurve
+from vidgen.evaluation.prompt_scores import Clip
+from vidgen.evaluation.report import ABLAZE, FORMULA_SETS, UNFOLLOWED, Timeline
 
 
 @cache
@@ -22,13 +25,26 @@ def measured(speed: int) -> Report:
     return inspect(pan(8, speed=speed))
 
 
-def clip(steadiness: float | None, drift: float = 5.0, motion: float = 20.0) -> Report:
-    curve = DriftCurve(start=0.0, end=6.0, drift=drift, times=[2.0, 6.0], values=[1.0, drift])
-    return measured(2).model_copy(update={"steadiness": steadiness, "drift": drift, "drift_curves": [curve], "motion": motion})
+def clip(steadiness: float | None, drift: float = 5.0, motion: float = 20.0, seconds: int = 6, **inspection: Any) -> Report:
+    """A report whose drift rises evenly."""
+    report, times = measured(2), list(map(float, range(1, seconds + 1)))
+    scores = {
+        "steadiness": [steadiness] * seconds,
+        "drift": [drift * time / seconds for time in times],
+        "motion": [motion] * seconds,
+    }
+    inspection = report.inspection.model_copy(update={"duration": float(seconds), **inspection})
+    ends = {key: values[-1] for key, values in scores.items()}
+    return report.model_copy(update={**ends, "timeline": Timeline(times=times, scores=scores), "inspection": inspection})
 
 
-def compared(models: dict[str, list[Report]], rank_by: str = "steadiness") -> ModelComparison:
-    return ModelComparison(tuple(models), dict(zip("xyz", zip(*models.values(), strict=True), strict=False)), rank_by=rank_by)
+def compared(models: dict[str, list[Report | None]], rank_by: str = "steadiness", prompts: str = "xyz") -> ModelComparison:
+    clips = [
+        Clip(model, prompt, f"{prompt}{index}", report)
+        for model, reports in models.items()
+        for index, (prompt, report) in enumerate(zip(prompts, reports, strict=False))
+    ]
+    return ModelComparison(tuple(models), clips, rank_by=rank_by)
 
 
 def test_there_is_one_ranking_which_names_the_differences_within_chance() -> None:
@@ -40,26 +56,53 @@ def test_there_is_one_ranking_which_names_the_differences_within_chance() -> Non
     comparison = compared(models)
     assert comparison.conclusion().startswith("Ranked by steadiness: b, c, a. b and c cannot be told apart")
     assert comparison.within_chance() == [("b", "c")]
-    assert comparison.rows[2].scores["drift"].interval == pytest.approx((5 - 2.484, 5 + 2.484), abs=0.001)
+    assert comparison.rows[2].scores["drift"].interval == (4, 6)
     assert compared(models, "drift").conclusion().startswith("Ranked by drift: a, c, b. a drifts less than c: 5 against 11")
 
 
-def test_frozen_clips_count_against_their_model_and_little_motion_is_mentioned() -> None:
-    comparison = compared({"frozen": [clip(99), measured(0), measured(0)], "lively": [clip(80), clip(81), clip(82)]})
-    assert [(row.name, row.scores["steadiness"].mean) for row in comparison.rows] == [("lively", 81), ("frozen", 33)]
-    assert "Nothing moves in frozen/y, frozen/z" in comparison.notes()[0]
+def test_clips_that_fail_count_against_their_model_and_little_motion_is_mentioned() -> None:
+    failing = [clip(100), clip(100), measured(0), None, clip(None, withheld=UNFOLLOWED), clip(100, seconds=2)]
+    comparison = compared({"failing": failing, "lively": [clip(80)] * 6}, prompts="uvwxyz")
+    assert [(row.name, round(row.scores["steadiness"].mean)) for row in comparison.rows] == [("lively", 80), ("failing", 33)]
+    assert (comparison.rows[1].scores["drift"].mean, comparison.rows[1].failed.mean) == pytest.approx((410 / 6, 4 / 6))
+    assert list(comparison.scores.failures.values())[1:] == ["it cannot be read", UNFOLLOWED, "it ends after 2.0 s"]
     slow = compared({"slow": [clip(99, motion=2)] * 2, "lively": [clip(80)] * 2})
     assert "But slow has only 10% of the motion of lively" in slow.conclusion()
 
 
-def test_a_clip_without_a_score_is_named_and_left_out_for_all_models() -> None:
-    comparison = compared({"a": [clip(90), clip(None), clip(80)], "b": [clip(70), clip(10), clip(60)]})
-    assert [row.scores["steadiness"].mean for row in comparison.rows] == [85, 65]
-    assert comparison.notes()[0].startswith("The steadiness is the mean over 2 of 3 clips; there is none for a/y")
+def test_a_prompt_that_cannot_be_judged_is_named_and_left_out_for_all_models() -> None:
+    wild = clip(None, withheld=UNFOLLOWED)
+    comparison = compared({"a": [clip(90), clip(None, withheld=ABLAZE), wild], "b": [clip(70), clip(10), wild]})
+    assert [row.scores["steadiness"].mean for row in comparison.rows] == [90, 70]
+    assert comparison.notes()[0].startswith("The steadiness is the mean over 1 of 3 prompts; there is none for a/y1")
 
 
-def test_shares_have_wilsons_interval() -> None:
-    assert share_of([True] * 2 + [False] * 8).interval == pytest.approx((0.0567, 0.5098), abs=1e-4)
+def test_seeds_count_as_one_prompt() -> None:
+    comparison = compared({"a": [clip(90), clip(90), clip(90), clip(50)], "b": [clip(60)] * 4}, prompts="xxxy")
+    assert comparison.rows[0].scores["steadiness"] == (70, (50, 90), 4, 2)
+
+
+def test_intervals_cover_the_mean_and_stay_within_the_scale() -> None:
+    samples = np.random.default_rng(0).normal(size=(200, 8, 1))
+    assert 0.9 <= np.mean([mean_of(list(sample)).may_be_zero for sample in samples]) <= 0.99
+    assert mean_of([[100], [100], [0]]).interval == (0, 100)
+    assert share_of([[True]] * 2 + [[False]] * 8).interval == pytest.approx((0.0567, 0.5098), abs=1e-4)
+
+
+@pytest.mark.long
+def test_clips_are_compared_at_the_length_of_the_shortest() -> None:
+    comparison = compared({"short": [clip(90, 15, seconds=15)] * 2, "long": [clip(80, 20, seconds=30)] * 2}, "drift")
+    heading, _, best, other, _, caption, *_ = paper_files(comparison)["table.md"].decode().splitlines()
+    assert heading == "| Model | Steadiness ↑ | Drift at 10 s ↓ | Drift at 15 s ↓ | Decay onset (s) ↑ | Motion |"
+    assert best.startswith("| long | 80.0 [80.0, 80.0] | **6.7** [6.7, 6.7] | **10.0** [10.0, 10.0] | 15.0 ")
+    assert other.startswith("| short | **90.0** [90.0, 90.0] | 10.0 [10.0, 10.0] | 15.0 ")
+    assert caption.startswith("Means over 2 prompts (2 clips per model)")
+    assert "The first 15 s of clips of 15 to 30 s (320\N{MULTIPLICATION SIGN}176 pixels) are scored by formula 4" in caption
+
+
+def test_no_table_mixes_formulas() -> None:
+    with pytest.raises(InputError, match="drift comes from versions 1 and 2"):
+        paper_files(compared({"a": [clip(90)], "b": [clip(80, formulas=FORMULA_SETS[3])]}))
 
 
 @pytest.mark.long
@@ -69,9 +112,10 @@ def test_names_stay_text_in_all_files() -> None:
     rows = list(csv.DictReader(files["table.csv"].decode().splitlines()))
     assert [row["model"] for row in rows] == ["'=1+1", *names[1:]]
     assert (rows[0]["steadiness"], rows[0]["steadiness_clips"]) == ("85.0", "2")
-    assert r"| \_a\|b \& 5% \$\\bad\$ | 84.0 ± 63.5 |" in files["table.md"].decode()
-    assert r"\_a\textbar{}b \& 5\% \$\textbackslash{}bad\$ & 84.0 $\pm$ 63.5" in files["table.tex"].decode()
+    assert r"| \_a\|b \& 5% \$\\bad\$ | 84.0 [79.0, 89.0] |" in files["table.md"].decode()
+    assert r"\_a\textbar{}b \& 5\% \$\textbackslash{}bad\$ & 84.0 &" in files["table.tex"].decode()
     assert "{[}v2]{-}{-}(U+6A21) & " in files["table.tex"].decode()
+    assert r"=1+1 & \textbf{85.0} &" in files["table.tex"].decode()
     assert files["drift.pdf"].startswith(b"%PDF")
 
 
@@ -104,7 +148,7 @@ def test_stored_scores_give_the_table_of_their_videos(tmp_path: Path, monkeypatc
     assert main(["evaluate", "a", "b", "--no-consistency", "--paper", "measured"]) == 0
     assert main(["evaluate", "scores/a", "scores/b", "--paper", "stored"]) == 0
     assert Path("stored/table.md").read_bytes() == Path("measured/table.md").read_bytes()
-    assert list(compare_models("scores/a", "scores/b").clips) == ["cat", "dog"]
+    assert list(compare_models("scores/a", "scores/b").scores.by_prompt) == ["cat", "dog"]
     assert main(["evaluate", "scores/a", "b"]) == 2
     assert "b: holds no scores" in capsys.readouterr().err
     assert main(["evaluate", "scores/a", "scores/b", "--fail-on-findings"]) == 2

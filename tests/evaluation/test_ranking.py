@@ -10,7 +10,7 @@ from tests.media_clips import smooth_frames, write_clip
 from vidgen.app import cli
 from vidgen.evaluation import compare_models, rank_videos
 from vidgen.evaluation.inputs import open_set
-from vidgen.evaluation.pairing import pair_names
+from vidgen.evaluation.pairing import group_by_prompt
 from vidgen.evaluation.report import read_reports
 
 
@@ -47,8 +47,9 @@ def test_the_videos_of_two_models_are_paired_by_their_subfolders() -> None:
     write_videos("one/color/cat/0.mp4 one/scene/cat/0.mp4 one/scene/dog/1.mp4 other/scene/cat/0.mkv other/scene/dog/1.mp4")
     Path("other/scene/dog/1.mp4").write_bytes(b"")
     comparison = compare_models("one", "other", fast=True, cache=None)
-    assert (list(comparison.clips), comparison.unpaired) == (["scene/cat/0"], ["one/color/cat/0"])
-    assert "Left out: other/scene/dog/1.mp4: the file is empty (0 bytes)." in comparison.lines()
+    assert (list(comparison.scores.by_prompt), comparison.unpaired) == (["scene/cat/0", "scene/dog/1"], ["one/color/cat/0"])
+    assert comparison.scores.failures == {"other/scene/dog/1": "it cannot be read"}
+    assert comparison.unreadable == ["other/scene/dog/1.mp4: the file is empty (0 bytes)"]
 
 
 @pytest.mark.parametrize(
@@ -56,18 +57,40 @@ def test_the_videos_of_two_models_are_paired_by_their_subfolders() -> None:
     [
         ("t2v-1.3B_1_{}_20250301_10150{}", "t2v-14B_1_{}_20250302_18400{}"),
         ("base_{}", "fast_{}"),
+        ("rank{1}-{0}-0", "{}-7"),
+        ("2025-03-01-10:15:0{1}_seed42_{0}", "{}"),
         ("2025-03-01-10:15:0{1}_{0}", "{}-model b-174082410{}"),
     ],
 )
 def test_names_are_paired_without_times_and_models(first: str, second: str) -> None:
     prompts = ["a_fast_car", "dog_bites_man", "man_bites_dog", "rain_1", "rain_2"]
     ours, theirs = ([name.format(prompt, index) for index, prompt in enumerate(prompts)] for name in (first, second))
-    assert pair_names(ours, theirs[:0:-1] + theirs[:1]) == dict(zip(ours, theirs, strict=True))
+    groups = group_by_prompt([ours, theirs[:0:-1] + theirs[:1]])
+    assert list(groups.values()) == [[[one], [other]] for one, other in zip(ours, theirs, strict=True)]
 
 
-def test_other_prompts_and_ambiguous_takes_are_not_paired() -> None:
-    assert not pair_names(["a_cat", "a_dog"], ["b_cow", "b_hen"])
-    assert not pair_names(["cat_20250301_101500", "cat_20250301_101600"], ["cat_20250302_101500"])
+LONG_PROMPT = "A stylish woman walks down a Tokyo street, filled with warm glowing neon"
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "counts"),
+    [
+        ("a dog's day-0|waves-0", "A_dogs_day-0|waves-0", [(1, 1), (1, 1)]),
+        ("a dog-0|a dog-1|waves-0|waves-1", "a_dog-0|waves-0", [(2, 1), (2, 1)]),
+        ("a dog runs-0|a dog runs-1", "a_dog_runs-0|a_dog_runs-1", [(2, 2)]),
+        ("0-0_ema|0-1_ema|1-0_ema|1-1_ema", "rank0-0-0_lora|rank1-1-0_lora", [(2, 1), (2, 1)]),
+        ("0-0_ema|0-1_ema|1-0_ema|1-1_ema", "0-0_ema|0-1_ema|1-0_ema|1-1_ema", [(2, 2), (2, 2)]),
+        ("cat_seed1|cat_seed2|dog_seed1", "cat_seed3|dog_seed4", [(2, 1), (1, 1)]),
+        ("cat_20250301_101500|cat_20250301_101600", "cat_20250302_101500", [(2, 1)]),
+        (f"{LONG_PROMPT}-0|rain-0", f"{LONG_PROMPT[:50].replace(' ', '_')}_1740824100|rain_1740824200", [(1, 1), (1, 1)]),
+        ("clip_1|clip_2|clip_3", "clip_1|clip_2", [(1, 1), (1, 1)]),
+        ("city_001|city_002|farm_001", "city_001|city_002|farm_001", [(1, 1)] * 3),
+        ("a_cat|a_dog", "b_cow|b_hen", []),
+    ],
+)
+def test_the_seeds_of_a_prompt_are_grouped(first: str, second: str, counts: list[tuple[int, int]]) -> None:
+    groups = group_by_prompt([first.split("|"), second.split("|")])
+    assert [tuple(map(len, group)) for group in groups.values()] == counts
 
 
 @pytest.mark.long
@@ -91,5 +114,5 @@ def test_a_copy_with_sound_counts_once_but_another_clip_of_such_a_name_counts() 
     write_clip(Path("one/b-audio.mp4"), smooth_frames(3)[::-1])
     options = {"metrics": "frame_diff", "consistency": False}
     assert set(rank_videos(["one"], **options).reports) == {"a", "b", "b-audio", "c-audio"}
-    assert list(compare_models("one", "other", **options).clips) == ["a"]
+    assert list(compare_models("one", "other", **options).scores.by_prompt) == ["a"]
     assert len(open_set("other", allow_truncated=False, as_stills=False)[0]) == 1

@@ -10,11 +10,11 @@ import pytest
 from tests.evaluation.metrics.test_letterbox import saved
 from tests.evaluation.test_findings import inspect, pan
 from tests.evaluation.test_measure import save_video
+from tests.evaluation.test_model_comparison import compared
 from tools.benchmarks import corrupt
 from vidgen.app.cli import main
 from vidgen.evaluation import Report, answer, rank_videos, read_reports
 from vidgen.evaluation.intervals import student_quantile
-from vidgen.evaluation.model_comparison import ModelComparison
 from vidgen.evaluation.ranking import MIN_DIFFERENCE, VideoRanking, short_names
 
 
@@ -71,7 +71,7 @@ def test_a_video_that_wins_without_color_is_said_to_have_none():
     tinted = corrupt.tint(pan(8), 4)
     reports = {"tinted": inspect(tinted), "gray": inspect(corrupt.desaturate(tinted))}
     assert VideoRanking.of(reports).conclusion().endswith("; tinted has color flicker; but gray has no color that could flicker.")
-    models = ModelComparison(("old", "new"), dict.fromkeys("ab", (reports["tinted"], reports["gray"])))
+    models = compared({"old": [reports["tinted"]] * 2, "new": [reports["gray"]] * 2})
     assert models.conclusion().endswith("; but in 2 of them, only old has color that could flicker.")
 
 
@@ -117,13 +117,15 @@ def test_one_sentence_says_which_video_is_steadier(scores: tuple[float | None, .
 
 
 def test_two_models_differ_only_if_their_interval_leaves_out_zero():
-    def compared(*pairs: tuple[float | None, float]) -> ModelComparison:
-        return ModelComparison(("old", "new"), {str(index): (scored(a), scored(b)) for index, (a, b) in enumerate(pairs)})
+    def conclusion(old: list[float | None], new: list[float]) -> str:
+        return compared({"old": list(map(scored, old)), "new": list(map(scored, new))}).conclusion()
 
-    clear = compared((50, 60), (70, 82), (80, 88), (None, 10))
-    assert clear.conclusion() == "new is steadier: 77 against 67 over 3 clips (difference 5.0 to 15.0, 95 % interval)."
-    assert "cannot be told apart" in compared((50, 80), (70, 65), (80, 88)).conclusion()
-    assert "by one clip" in compared((50, 80)).conclusion()
+    assert (
+        conclusion([50, 70, 80], [60, 82, 88])
+        == "new is steadier: 77 against 67 over 3 prompts (difference 5.0 to 15.0, 95 % interval)."
+    )
+    assert "cannot be told apart" in conclusion([50, 70, 80], [80, 65, 88])
+    assert "by one prompt" in conclusion([50], [80])
     assert [student_quantile(0.95, degrees) for degrees in (1, 9, 1000)] == pytest.approx([12.706, 2.262, 1.962], abs=0.005)
 
 

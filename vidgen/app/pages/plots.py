@@ -8,11 +8,11 @@ from itertools import cycle
 from typing import Literal
 
 import matplotlib as mpl
-import numpy as np
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
 from vidgen.errors import printable
+from vidgen.evaluation.intervals import Estimate
 from vidgen.evaluation.metrics.drift import DECAYED
 from vidgen.evaluation.report import DriftCurve
 
@@ -21,7 +21,6 @@ _GRAY = "#858585"
 _COLORS = ("#0072B2", "#D55E00", "#009E73", "#CC79A7", "#E69F00", "#56B4E9", "#000000")
 """Those of Okabe and Ito, which color-blind readers tell apart."""
 _MARKERS = "os^Dv"
-_NUM_TIMES = 200
 _SAVING = threading.Lock()
 """Matplotlib's settings and fonts belong to the process."""
 
@@ -37,28 +36,29 @@ def drift_of_video(curves: Sequence[DriftCurve], size_inches: tuple[float, float
     return _saved(figure, "png", is_transparent=True)
 
 
-def drift_of_models(models: Mapping[str, Sequence[Sequence[DriftCurve]]], kind: Literal["pdf", "png"]) -> bytes:
-    """Plot the mean curve of each model, given the curves of its clips. A line is dotted where some clips have no value."""
-    figure, axes = _drift_axes((5.0, 3.2), "black")
+def drift_of_models(models: Mapping[str, Mapping[float, Estimate]], kind: Literal["pdf", "png"], *, marks_decay: bool) -> bytes:
+    """Plot the mean drift of each model, given by seconds, within its interval."""
+    figure, axes = _drift_axes((5.0, 3.2), "black", marks_decay=marks_decay)
     lines = []
-    for clips, color, marker in zip(models.values(), cycle(_COLORS), cycle(_MARKERS)):
-        series = [np.concatenate([(curve.times, curve.values) for curve in curves], axis=1) for curves in clips]
-        times = np.linspace(min(each[0, 0] for each in series), max(each[0, -1] for each in series), _NUM_TIMES)
-        values = np.array([np.interp(times, each[0], each[1], left=np.nan, right=np.nan) for each in series])
-        axes.plot(times, np.ma.masked_invalid(values).mean(axis=0), color=color, linestyle=":", linewidth=1)
-        lines += axes.plot(times, values.mean(axis=0), color=color, marker=marker, markevery=_NUM_TIMES // 10, markersize=4)
-    axes.set(xlim=0, ylim=0)
+    for points, color, marker in zip(models.values(), cycle(_COLORS), cycle(_MARKERS)):
+        times, means = list(points), [each.mean for each in points.values()]
+        bounds = zip(*(each.interval or (each.mean, each.mean) for each in points.values()), strict=True)
+        axes.fill_between(times, *bounds, color=color, alpha=0.15, linewidth=0)
+        marked = slice((len(times) - 1) % 5, None, 5)
+        lines += axes.plot(times, means, color=color, marker=marker, markevery=marked, markersize=4, clip_on=False)
+    axes.set(xlim=(0, max(map(max, models.values()))), ylim=(0, max(axes.get_ylim()[1], 1.2 * DECAYED)))
     legend = figure.legend(lines, list(map(printable, models)), loc="outside upper center", ncols=3, frameon=False)
     for text in legend.get_texts():
         text.set_parse_math(False)
     return _saved(figure, kind, is_transparent=False)
 
 
-def _drift_axes(size_inches: tuple[float, float], ink: str) -> tuple[Figure, Axes]:
+def _drift_axes(size_inches: tuple[float, float], ink: str, *, marks_decay: bool = True) -> tuple[Figure, Axes]:
     figure = Figure(size_inches, layout="constrained")
     axes = figure.subplots()
-    axes.axhline(DECAYED, color=_GRAY, linestyle="--", linewidth=0.8)
-    axes.annotate("decay", (0.01, DECAYED), xycoords=axes.get_yaxis_transform(), color=_GRAY, va="bottom", fontsize="small")
+    if marks_decay:
+        axes.axhline(DECAYED, color=_GRAY, linestyle="--", linewidth=0.8)
+        axes.annotate("decay", (0.01, DECAYED), xycoords=axes.get_yaxis_transform(), color=_GRAY, va="bottom", fontsize="small")
     axes.set_xlabel("time (s)", color=ink)
     axes.set_ylabel("drift", color=ink)
     axes.tick_params(colors=ink)

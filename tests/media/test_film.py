@@ -13,6 +13,7 @@ import pytest
 from PIL import ExifTags, Image, PngImagePlugin
 
 from tests.footage import lit, shot, write_dpx
+from tests.map_formats import read_video, write_video
 from vidgen.errors import InputError
 from vidgen.media import images
 from vidgen.media.anonymity import anonymized
@@ -249,3 +250,32 @@ def test_light_of_any_brightness_survives_a_copy(tmp_path, dtype, tolerance):
     copied(open_source(exr(tmp_path / "in.exr", layer("", light))), tmp_path / "out" / "%d.exr")
     (file,) = (tmp_path / "out").glob("*.exr")
     np.testing.assert_allclose(oiio.ImageBuf(str(file)).get_pixels(), light.astype(np.float32), rtol=tolerance)
+
+
+TO_ACESCG = np.array([[0.6131, 0.3395, 0.0474], [0.0702, 0.9164, 0.0135], [0.0206, 0.1096, 0.8698]])
+TO_BT2020 = np.array([[0.6274, 0.3293, 0.0433], [0.0691, 0.9195, 0.0114], [0.0164, 0.0880, 0.8956]])
+
+
+@pytest.mark.parametrize(
+    ("matrix", "header"),
+    [
+        (TO_ACESCG, {"chromaticities": (0.713, 0.293, 0.165, 0.83, 0.128, 0.044, 0.32168, 0.33767)}),
+        (TO_ACESCG, {"colorInteropID": "lin_ap1_scene"}),
+        (TO_BT2020, {"chromaticities": (0.708, 0.292, 0.170, 0.797, 0.131, 0.046, 0.3127, 0.329)}),
+        (np.eye(3), {"chromaticities": (0.0,) * 8}),
+    ],
+)
+def test_stated_primaries_are_converted_and_are_kept_in_openexr(tmp_path, matrix, header):
+    light = (LIGHT @ matrix.T).astype(np.float16)
+    light[0, 0] = 0.01, 3, 0.01  # outside of sRGB
+    path = exr(tmp_path / "a.exr", layer("", light), **header)
+    assert np.abs(images.read_image(path) - LEVELS)[1:].max() < 1.5
+    result = OpenEXR.File(str(copied(open_source(path), tmp_path / "b.exr")))
+    assert header.keys() <= result.header().keys()
+    assert np.array_equal(result.channels()["RGB"].pixels, light)
+
+
+@pytest.mark.parametrize("layout", ["gray", "rgb24", "gray16le", "rgb48be", "gbrp12le"])
+def test_a_dpx_whose_rows_are_padded_is_read(tmp_path, layout):
+    write_video(tmp_path / "a.dpx", [np.uint8(LEVELS[:, :95])], "dpx", layout, "rgb24")
+    assert np.abs(images.read_image(tmp_path / "a.dpx") - read_video(tmp_path / "a.dpx", "rgb48le")[0] / 257).max() < 1

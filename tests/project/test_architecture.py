@@ -18,7 +18,7 @@ FRONT_DOOR = "vidgen"
 SHARED = {"base", "settings", "cascade", "clip_cascade"}  # files of the translators' room that are no translators
 KINDLESS = ("recurrence", "model", "stages", "losses")
 ONLY_IN = {
-    **{name: {"vidgen.media"} for name in ("av", "PIL", "OpenImageIO")},
+    **{name: {"vidgen.media"} for name in ("av", "PIL", "pillow_heif", "OpenImageIO")},
     "click": {"vidgen.app.cli"},
     "yaml": {"vidgen.system.config", "vidgen.media.photo_sets.formats"},  # the last reads the files of other programs
     **{
@@ -34,7 +34,7 @@ OPENERS = {
     "vidgen.training.data.shards": "tar files in a folder that durable publishes",
     "vidgen.media.sources": "a scratch copy of standard input",
     "vidgen.app.studio.archives": "an archive that goes to the browser as it is packed",
-    "vidgen.media.map_writing": "the entry of an .npz, whose bytes go to durable as they are packed",
+    "vidgen.media.label_arrays": "the entry of an .npz, whose bytes go to durable as they are packed",
 }
 FORBIDDEN_CALLS = {
     "eval",

@@ -27,7 +27,8 @@ from vidgen.evaluation.map_scores.tallies import MeanIou
 from vidgen.evaluation.report import aligned
 from vidgen.media.frames import open_source
 from vidgen.media.imaging.motion import fine_flow, reduced
-from vidgen.media.maps import MapKind, open_maps
+from vidgen.media.layers import MapKind
+from vidgen.media.maps import open_maps
 from vidgen.media.sources import ArraySource
 from vidgen.models.runtime import limit_threads
 

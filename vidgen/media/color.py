@@ -8,7 +8,7 @@ Source: ITU-T H.273 (codes and primaries), BT.2100 (PQ and HLG), BT.2408 (refere
 
 import io
 import struct
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from typing import Any
@@ -283,13 +283,17 @@ def _shoulder(light: np.ndarray, bend: float) -> np.ndarray:
 
 @lru_cache
 def _gamut_matrix(primaries: int) -> np.ndarray:
-    """From linear RGB with these primaries to linear sRGB; white stays white."""
+    return matrix_to_srgb(_WIDE_PRIMARIES.get(primaries, _SRGB_PRIMARIES))
 
-    def to_xyz(points: tuple[tuple[float, float], ...]) -> np.ndarray:
-        columns = np.array([(x / y, 1, (1 - x - y) / y) for x, y in (*points, _D65)]).T
+
+def matrix_to_srgb(primaries: Iterable[Sequence[float]]) -> np.ndarray:
+    """From linear RGB with these x and y of red, green and blue to linear sRGB; white stays white."""
+
+    def to_xyz(points: Iterable[Sequence[float]]) -> np.ndarray:
+        columns = np.array([(x, y, 1 - x - y) for x, y in (*points, _D65)]).T
         return columns[:, :3] * np.linalg.solve(columns[:, :3], columns[:, 3])
 
-    return np.linalg.solve(to_xyz(_SRGB_PRIMARIES), to_xyz(_WIDE_PRIMARIES.get(primaries, _SRGB_PRIMARIES)))
+    return np.linalg.solve(to_xyz(_SRGB_PRIMARIES), to_xyz(primaries))
 
 
 @lru_cache(maxsize=16)

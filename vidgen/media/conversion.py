@@ -63,7 +63,7 @@ _ALPHA_DECODERS = {"vp8": "libvpx", "vp9": "libvpx-vp9"}
 _NO_TIMECODE = "00:00:00:00"
 """MPEG-2 always has one, so encoders count from here."""
 _FLOATS = ("f16le", "f32le")
-_GRAY = {"gray": "gray", "gray16le": "gray16le", "gray16be": "gray16le"}
+_GRAY = {"gray": "gray"} | {f"gray{bits}{order}": f"gray{bits}le" for bits in (10, 12, 16) for order in ("le", "be")}
 _LINEAR_WARNING = (
     "read as linear light, as its tag says. If it looks washed out, the tag is wrong, as in videos that FFmpeg made from DPX; "
     "correct it with: ffmpeg -i IN -c:v ffv1 -vf setparams=color_trc=bt709 OUT.mkv"
@@ -179,8 +179,9 @@ class Conversion:
             LossyLabelsError: they must be exact, and the frame is neither gray nor RGB.
         """
         layout = frame.format
-        if exact and layout.name not in _GRAY and not (layout.is_rgb and len(layout.components) in (3, 4)):
-            raise LossyLabelsError(f"{self._name}: a label video holds {layout.name}; expected gray, gray16le or lossless RGB")
+        is_plain_rgb = layout.is_rgb and len(layout.components) in (3, 4) and layout.components[0].bits <= 8
+        if exact and layout.name not in _GRAY and not is_plain_rgb:
+            raise LossyLabelsError(f"{self._name}: a label video holds {layout.name}; expected gray, or lossless RGB of 8 bits")
         converted = self._reformatter.reformat(frame, format=_GRAY.get(layout.name, "rgb24"), interpolation=_SCALING, threads=1)
         return self._displayed(frame, converted.to_ndarray())
 

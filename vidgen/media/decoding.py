@@ -55,6 +55,7 @@ class VideoInfo:
         has_audio: whether there is sound.
         pixel_aspect: width of a pixel by its height, upright; 1 where it is square or unknown.
         start: pts at which images and sound begin, in files whose times are those of a running clock; 0 in others.
+        is_lossless: whether its codec is, or has the only profile of H.264 that can be.
     """
 
     size: tuple[int, int]
@@ -66,6 +67,7 @@ class VideoInfo:
     has_audio: bool
     pixel_aspect: Fraction = Fraction(1)
     start: int = 0
+    is_lossless: bool = False
 
 
 def is_video(path: Path) -> bool:
@@ -97,6 +99,7 @@ def probe(path: Path, *, kind: FrameKind = "pictures") -> VideoInfo:
             has_audio=bool(container.streams.audio),
             pixel_aspect=aspect,
             start=_clock_start(container, stream),
+            is_lossless=not stream.cctx.codec.lossy or (stream.cctx.name == "h264" and "4:4:4" in (stream.cctx.profile or "")),
         )
 
 

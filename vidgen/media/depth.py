@@ -3,21 +3,20 @@
 Most files give only numbers. Which end of them is near is told from the sky and the ground of the picture that they belong to.
 """
 
-import os
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Sequence
 from fractions import Fraction
 from pathlib import Path
 
 import cv2
 import numpy as np
 
-from vidgen.errors import InputError, LossyLabelsError
-from vidgen.media import images, label_arrays, paths
-from vidgen.media.frames import open_source
-from vidgen.media.sources import Frame, FrameSource, cut_range
+from vidgen.errors import InputError
+from vidgen.media import images, paths
+from vidgen.media.color import to_uint8
+from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource, MappedSource, open_source
+from vidgen.media.layers import Layer, MapKind
+from vidgen.media.sources import ArraySource
 from vidgen.system import durable
-
-MapReader = Callable[[Path | np.ndarray], np.ndarray]
 
 GRAY, CARLA, CARLA_BGR = "gray", "carla", "carla bgr"
 COLOR_MAPS = {name: getattr(cv2, f"COLORMAP_{name.upper()}") for name in ("inferno", "magma", "plasma", "viridis", "turbo", "jet")}
@@ -87,33 +86,31 @@ def read_map(source: Path | np.ndarray) -> np.ndarray:
     """Read one depth map as it is stored: numbers [H,W], or channels [H,W,3].
 
     Raises:
-        InputError: it cannot be read, or has another shape.
+        InputError: it cannot be read, or is no single map.
     """
-    pixels = read_channels(source)
-    return pixels if pixels.ndim == 2 else pixels[..., :3]
+    if isinstance(source, Path):
+        paths.check_file(Path(paths.split_cut(str(source))[0]))
+    maps = open_depth(source, start=None, end=None, frame_rate=FOLDER_FRAME_RATE)
+    if maps.count() > 1:
+        raise InputError(f"{maps.name}: is {[maps.count(), *maps.size]}; expected a depth map with a number for each pixel")
+    return next(iter(maps)).pixels
 
 
-def read_channels(source: Path | np.ndarray) -> np.ndarray:
-    """Read a map as `read_map` does, but with its alpha channel.
-
-    Raises:
-        InputError: it cannot be read, or has another shape.
-    """
-    if isinstance(source, np.ndarray):
-        name, stored = "`depth`", source
-    else:
-        name, stored = (
-            paths.display(source),
-            label_arrays.load(source) if label_arrays.is_array(source) else images.read_values(source),
-        )
-    pixels = np.array(stored.squeeze())
-    if not _is_one_map(pixels) or pixels.dtype.kind not in "buif" or not pixels.size:
-        raise InputError(f"{name}: is {stored.dtype} {list(stored.shape)}; expected a depth map with a number for each pixel")
-    return pixels
+def is_gray(pixels: np.ndarray) -> bool:
+    """Tell whether a map has one channel, or three that differ only by compression."""
+    if pixels.ndim == 2:
+        return True
+    step = max(1, len(pixels) // _SAMPLE_SIDE)
+    channels = np.nan_to_num(pixels[::step, ::step, :3].astype(np.float32), posinf=0, neginf=0)
+    return bool(np.ptp(channels, axis=2).mean() <= _MAX_COLOR_SHARE * np.ptp(channels))
 
 
-def _is_one_map(pixels: np.ndarray) -> bool:
-    return pixels.ndim == 2 or (pixels.ndim == 3 and pixels.shape[2] in (3, 4))
+def nearest_color_map(pixels: np.ndarray) -> tuple[float, int, str]:
+    """Return the mean distance of colors uint8 [H,W,3] from the nearest color map, the number of levels used, and its name."""
+    colors = pixels.reshape(-1, 3)
+    sample = colors[np.linspace(0, len(colors) - 1, min(len(colors), 2 * _SAMPLE_SIDE**2)).astype(int)][None]
+    matches = {coloring: _match_colors(sample, coloring) for coloring in COLOR_MAPS}
+    return min((float(errors.mean()), len(np.unique(levels)), coloring) for coloring, (levels, errors) in matches.items())
 
 
 def find_coloring(pixels: np.ndarray, name: str) -> str:
@@ -122,19 +119,14 @@ def find_coloring(pixels: np.ndarray, name: str) -> str:
     Raises:
         InputError: in none of these ways.
     """
-    if pixels.ndim == 2:
-        return GRAY
-    channels = np.nan_to_num(pixels.astype(np.float32), posinf=0, neginf=0)
-    if np.ptp(channels, axis=2).mean() <= _MAX_COLOR_SHARE * np.ptp(channels):
+    if is_gray(pixels):
         return GRAY
     if pixels.dtype == np.uint8:
-        stride = max(1, len(pixels) // _SAMPLE_SIDE)
-        matches = {coloring: _match_colors(pixels[::stride, ::stride], coloring) for coloring in COLOR_MAPS}
-        coloring, (levels, errors) = min(matches.items(), key=lambda match: match[1][1].mean())
-        if errors.mean() <= _MAX_COLOR_ERROR and len(np.unique(levels)) >= _MIN_LEVELS:
+        error, num_levels, coloring = nearest_color_map(pixels)
+        if error <= _MAX_COLOR_ERROR and num_levels >= _MIN_LEVELS:
             return coloring
         # Where depth changes from row to row, the lowest of three bytes leaps, while the highest hardly changes.
-        steps = np.abs(np.diff(channels, axis=0))
+        steps = np.abs(np.diff(pixels.astype(np.int16), axis=0))
         changes = steps.any(axis=2)
         if changes.mean() > _MIN_SHARE:
             red, _, blue = np.percentile(steps[changes], 80, axis=0)
@@ -200,75 +192,26 @@ def seems_upside_down(numbers: np.ndarray, sky: np.ndarray) -> bool:
 
 
 def open_depth(
-    where: str | Path | np.ndarray | Sequence[np.ndarray],
-    *,
-    start: str | None,
-    end: str | None,
-    frame_rate: Fraction,
-    read: MapReader = read_map,
+    where: str | Path | np.ndarray | Sequence[np.ndarray], *, start: str | None, end: str | None, frame_rate: Fraction
 ) -> FrameSource:
-    """Open the depth maps of a video, as `open_source` does; `read` gives the pixels of each file or array.
+    """Open the depth maps of a video, as `open_source` does, or those in memory. They have no alpha.
 
     Raises:
         InputError: there is nothing readable.
     """
     if not isinstance(where, str | Path):
-        return _DepthMaps("`depth`", _split_stack(where) if isinstance(where, np.ndarray) else where, paths.Cut(), frame_rate, read)
-    location, cut = paths.split_cut(paths.expanded(where))
-    files = list_files(location)
-    if not files:
-        try:
-            source = open_source(where, kind="labels", start=start, end=end)
-            next(iter(source), None)
-        except LossyLabelsError:
-            return open_source(where, start=start, end=end)
-        return source
-    maps: Sequence[Path | np.ndarray] = (label_arrays.open_stack(files[0]) if len(files) == 1 else None) or files
-    source = _DepthMaps(paths.display(location), maps, cut.with_bounds(start, end), frame_rate, read)
-    source.paths = source.paths or tuple(files)
-    return source
+        return _WithoutAlpha(in_memory(where, "`depth`", "depth", frame_rate))
+    return _WithoutAlpha(open_source(where, maps="depth", start=start, end=end, frame_rate=frame_rate))
 
 
-def is_float_file(path: Path) -> bool:
-    """Tell whether a path has the suffix of a NumPy, PFM or OpenEXR file."""
-    return label_arrays.is_array(path) or path.suffix.lower() in (".pfm", ".exr")
+def in_memory(maps: np.ndarray | Sequence[np.ndarray], name: str, kind: MapKind, frame_rate: Fraction) -> FrameSource:
+    """Return depth or mattes as a source: one map, a stack or a list, with any further axes of one entry."""
+    if isinstance(maps, np.ndarray):
+        maps = maps.squeeze()
+        maps = [maps] if maps.ndim <= 2 or maps.shape[2:] in ((3,), (4,)) else maps
+    return ArraySource([np.squeeze(one) for one in maps], name=name, frame_rate=frame_rate, layer=Layer(kind))
 
 
-def list_files(location: str) -> list[Path]:
-    """List the images or arrays that a name stands for. Where floats lie beside their previews, only the floats count."""
-    if os.path.lexists(location):
-        found = paths.list_folder(Path(location)) if os.path.isdir(location) else [Path(location)]
-    else:
-        found = paths.matching_pattern(location) if paths.is_pattern(location) else paths.matching_glob(location)
-    floats = list(filter(is_float_file, found))
-    stills = list(filter(images.is_image, found))
-    return floats if len(floats) >= len(stills) or images.is_animation(stills[0]) else stills
-
-
-def _split_stack(stored: np.ndarray) -> list[np.ndarray]:
-    maps = stored.squeeze()
-    return [maps] if maps.ndim < 2 or _is_one_map(maps) else list(maps)
-
-
-class _DepthMaps(FrameSource):
-    """Files or arrays with one map each."""
-
-    def __init__(self, name: str, maps: Sequence[Path | np.ndarray], cut: paths.Cut, frame_rate: Fraction, read: MapReader) -> None:
-        self._read = read
-        self._maps = maps[slice(*cut_range(name, np.arange(len(maps)), 1 / frame_rate, cut))]
-        self.name, self.size = name, read(self._maps[0]).shape[:2]
-        self.time_base, self.frame_rate, self.num_frames = 1 / frame_rate, frame_rate, len(self._maps)
-        self.paths = () if isinstance(maps, label_arrays.Stack) else tuple(one for one in self._maps if isinstance(one, Path))
-
-    def __iter__(self) -> Iterator[Frame]:
-        return self.between(0, self.count())
-
-    def count(self) -> int:
-        return len(self._maps)
-
-    def read(self, start: int, stop: int) -> list[Frame]:
-        return list(self.between(start, stop))
-
-    def between(self, start: int, stop: int) -> Iterator[Frame]:
-        for index, one in enumerate(self._maps[start:stop], start):
-            yield Frame(self._read(one), index, paths.display(one) if isinstance(one, Path) else f"{self.name} frame {index}")
+class _WithoutAlpha(MappedSource):
+    def change(self, pixels: np.ndarray) -> np.ndarray:
+        return pixels if pixels.ndim == 2 else pixels[..., :3] if self.layer else to_uint8(pixels[..., :3])

@@ -99,7 +99,11 @@ def encoding_for(
                 f"{suffix}: cannot store label maps, since this format changes label ids",
                 hint="write labels to .mkv or to a folder of PNG files",
             )
-        formats = {(2, "uint8"): "gray", (2, "uint16"): "gray16le", (3, "uint8"): "bgr0"}
+        formats = {
+            (2, "uint8"): "gray",
+            (2, "uint16"): f"gray{color.bits if color.bits in (10, 12) else 16}le",
+            (3, "uint8"): "bgr0",
+        }
         return Encoding("ffv1", formats[pixels.ndim, str(pixels.dtype)], _FFV1)
     return encoding_of(suffix, quality, pixels.shape[:2], color, pixels.shape[2] == 4, presentation, pixel_aspect)
 

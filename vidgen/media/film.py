@@ -1,7 +1,7 @@
-"""The stills of film, read and written by OpenImageIO: OpenEXR, DPX, TIFF and PPM.
+"""The stills of film, read and written by OpenImageIO: OpenEXR, DPX, TIFF, PPM and PFM.
 
-A file may hold more than its picture: further channels and parts, pixels outside its display window, and attributes. Its result
-gets them from the original file, when it is written.
+A file has one `Header`, for its picture or for one of its maps. It may hold more: further channels and parts, pixels outside its
+display window, and attributes. Its result gets them from the original file, when it is written.
 """
 
 import os
@@ -10,21 +10,23 @@ import tempfile
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from fractions import Fraction
 from functools import cache, reduce
 from pathlib import Path
 from typing import Any, NamedTuple
 
+import cv2
 import numpy as np
 
 from vidgen.errors import InputError, OutputError
 from vidgen.media import integrity, paths
-from vidgen.media.color import Color, NativeImage, to_light, without_opaque_alpha
-from vidgen.media.conversion import Orientation, of_light
+from vidgen.media.color import Color, NativeImage, matrix_to_srgb, to_light, without_opaque_alpha
+from vidgen.media.conversion import Orientation, decode_image, of_light
+from vidgen.media.layers import Layer, suggests
 from vidgen.media.positions import states_position
 
-EXR, DPX = ".exr", ".dpx"
+EXR, DPX, PFM = ".exr", ".dpx", ".pfm"
 TIFF = (".tif", ".tiff")
 SUFFIXES = (EXR, DPX, *TIFF, ".ppm")
 _READERS = ("openexr", "dpx", "tiff", "pnm", "png")
@@ -32,7 +34,8 @@ _COLOR_LAYERS = ("combined", "beauty", "rgba", "rgb", "color", "image", "finalim
 """What renderers call the finished picture."""
 _LONG_NAMES = re.compile(r"\b(RED|GREEN|BLUE|ALPHA)$")
 """Nuke's for the channels of a layer."""
-_DEPTH_LAYERS = ("depth", "distance")
+_ACES = {"lin_ap0_scene": (0.7347, 0.2653, 0, 1, 0.0001, -0.077), "lin_ap1_scene": (0.713, 0.293, 0.165, 0.83, 0.128, 0.044)}
+"""By their names in OpenImageIO, x and y of red, green and blue. Their white is not that of sRGB."""
 _HALF_BITS = 11
 """The precision of a half float."""
 _LOSSLESS = ("none", "rle", "zips", "zip", "piz")
@@ -50,6 +53,7 @@ _DENSITY = 72.0
 _DROP_FRAME = 0x40
 TIMECODE = re.compile(r"[0-2]\d:[0-5]\d:[0-5]\d[:;][0-2]\d")
 """Those that the headers can hold, which count up to 30 frames a second."""
+_EXR_TYPES = {"half": np.float16, "float": np.float32, "uint": np.uint32}
 _MAX_EXACT_ID = 1 << 23
 """Above this, an id does not survive OpenImageIO's conversion to floats, which it needs for a part of mixed types."""
 
@@ -79,9 +83,10 @@ class Header:
     Attributes:
         size: (height, width) of the display window, upright.
         shown, stored: the display window and the data window.
-        part, channels: where the picture is: gray or RGB, and then alpha if `color` has it.
+        part, channels: where the picture or the map is: gray or RGB, and then alpha if `color` has it.
         further: the names of all other channels.
         specs: OpenImageIO's description of each part.
+        is_premultiplied: whether it states that its colors are multiplied by alpha.
     """
 
     size: tuple[int, int]
@@ -93,6 +98,7 @@ class Header:
     channels: list[int]
     further: list[str]
     specs: list[Any]
+    is_premultiplied: bool
 
     def has_attributes(self, *, besides_harmless: bool) -> bool:
         """Whether it says anything about the picture, or anything that an anonymized result would not keep."""
@@ -118,11 +124,13 @@ class Inheritance:
         is_anonymized: take only those that can state no position.
         has_layers: take the further channels and parts.
         window: that of the frames, if they were read with their overscan.
+        layer: the maps that the frames replace, with their stored numbers; None for pictures.
     """
 
     is_anonymized: bool = False
     has_layers: bool = False
     window: Window | None = None
+    layer: Layer | None = None
 
 
 @cache
@@ -181,6 +189,8 @@ def _specs(path: Path, file: Any) -> list[Any]:
     specs = [file.spec()]
     while file.format_name() == "openexr" and file.seek_subimage(len(specs), 0):
         specs.append(file.spec())
+    if file.format_name() == "tiff" and file.seek_subimage(1, 0) and _stored(file.spec()) == _stored(specs[0]):
+        raise InputError(f"{paths.display(path)}: holds several images", hint="give a video, a .gif or a folder of images")
     for spec in specs:
         if spec.deep:
             raise InputError(f"{paths.display(path)}: deep images are not supported", hint="flatten it first")
@@ -199,29 +209,46 @@ def _shown(spec: Any) -> Window:
     return Window(spec.full_x, spec.full_y, spec.full_x + spec.full_width, spec.full_y + spec.full_height)
 
 
-def _pixels(path: Path, file: Any, part: int, channels: Sequence[int], dtype: str) -> np.ndarray:
-    """Some channels of a part, [H,W,C]."""
-    first, stop = min(channels), max(channels) + 1
-    values: np.ndarray | None = file.read_image(part, 0, first, stop, dtype)
+def _pixels(path: Path, file: Any, part: int, channels: Sequence[int]) -> np.ndarray:
+    """Some channels of a part, [H,W,C], in their own type. Whole numbers of 10 or 12 bits are stretched to 16."""
+    spec, first, stop = file.spec(part, 0), min(channels), max(channels) + 1
+    kinds = {str(spec.channelformat(place)) for place in channels}
+    values: np.ndarray | None
+    if spec.get_string_attribute("dpx:ImageDescriptor") in ("RGB", "Luma") and _may_pad_rows(spec):
+        image = decode_image(path.read_bytes(), "dpx", paths.display(path))  # OpenImageIO takes the padding for pixels
+        values = None if image is None else image.pixels[..., first:stop]
+        values = values if values is None or kinds == {"uint8"} else np.rint(257 * values).astype(np.uint16)
+    else:
+        values = file.read_image(part, 0, first, stop, kinds.pop() if len(kinds) == 1 else "float")
     if values is None:
-        raise _damaged(path, file.geterror())
+        raise _damaged(path, file.geterror() or "its rows cannot be decoded")
+    if spec.getattribute("tiff:PhotometricInterpretation") == 0 and values.dtype == np.uint16 and not first:
+        values[..., 0] ^= 0xFFFF  # white is zero, which OpenImageIO undoes only up to 8 bits
     return values if list(channels) == list(range(first, stop)) else values[..., np.subtract(channels, first)]
 
 
-def read_header(path: Path) -> Header:
-    """Describe a file without decoding it.
+def _may_pad_rows(spec: Any) -> bool:
+    """SMPTE ST 268 fills each row of a DPX to 32 bits. Those of 10 bits a channel consist of such words."""
+    return bool(spec.get_int_attribute("oiio:BitsPerSample") != 10 and spec.scanline_bytes() % 4)
+
+
+def read_header(path: Path, layer: Layer | None = None) -> Header:
+    """Describe the picture of a file, or one of its maps, without decoding it.
 
     Raises:
-        InputError: it is missing, damaged or too large, or it is not clear which layer is the picture.
+        InputError: it is missing, damaged or too large, or it is not clear which layer is meant.
     """
     with _opened(path) as file:
-        return _header(path, file)
+        return _header(path, file, layer)
 
 
-def _header(path: Path, file: Any) -> Header:
+def _header(path: Path, file: Any, layer: Layer | None = None) -> Header:
     specs = _specs(path, file)
     is_exr = file.format_name() == "openexr"
-    part, channels = _color_layer(path, specs) if is_exr else (0, _first_channels(specs[0]))
+    if not is_exr:
+        part, channels = 0, _first_channels(specs[0])
+    else:
+        part, channels = _color_layer(path, specs) if layer is None else _map_layer(path, specs, layer)
     spec, has_alpha = specs[part], len(channels) in (2, 4)
     kind = str(spec.channelformat(channels[0]))
     if is_exr or kind in ("half", "float", "double"):
@@ -239,7 +266,8 @@ def _header(path: Path, file: Any) -> Header:
     size = _shown(spec).size
     if _orientation(spec).transposed:
         size, aspect = size[::-1], 1 / aspect
-    return Header(size, _shown(spec), _stored(spec), color, aspect, part, channels, further, specs)
+    is_premultiplied = is_exr or (file.format_name() == "tiff" and not spec.get_int_attribute("oiio:UnassociatedAlpha"))
+    return Header(size, _shown(spec), _stored(spec), color, aspect, part, channels, further, specs, is_premultiplied)
 
 
 def plausible_aspect(stated: float) -> Fraction:
@@ -257,27 +285,60 @@ def _orientation(spec: Any) -> Orientation:
     return Orientation.of_exif(spec.get_int_attribute("Orientation", 1) if spec.getattribute("screenWindowWidth") is None else 1)
 
 
+def _layers(specs: Sequence[Any]) -> dict[str, tuple[int, dict[str, int]]]:
+    """The layers of OpenEXR by name: the part of each, and the places of its channels by their names in upper case.
+
+    Outside of any layer, R, G, B, Y and A are the layer RGBA, and each other channel is a layer of its own.
+    """
+    layers: dict[str, tuple[int, dict[str, int]]] = {}
+    for part, spec in enumerate(specs):
+        of_part = spec.get_string_attribute("name") if len(specs) > 1 else ""
+        for place, channel in enumerate(spec.channelnames):
+            name, _, letter = channel.rpartition(".")
+            letter = _LONG_NAMES.sub(lambda word: word[0][0], letter.upper())
+            name = name or ((of_part or "RGBA") if letter in ("R", "G", "B", "Y", "A") else f"{of_part}.{channel}".lstrip("."))
+            name = f"{of_part}.{name}" if layers.get(name, (part,))[0] != part else name
+            layers.setdefault(name, (part, {}))[1][letter] = place
+    return layers
+
+
+def _is_picture(name: str) -> bool:
+    return name.rpartition(".")[2].lower() in _COLOR_LAYERS
+
+
 def _color_layer(path: Path, specs: Sequence[Any]) -> tuple[int, list[int]]:
     """Find the part and the channels of the picture in OpenEXR."""
-    layers: dict[tuple[int, str], list[int]] = {}
-    for part, spec in enumerate(specs):
-        places = {_LONG_NAMES.sub(lambda word: word[0][0], name.upper()): place for place, name in enumerate(spec.channelnames)}
-        for layer in dict.fromkeys(name.rpartition(".")[0] for name in spec.channelnames):
-            prefix = f"{layer.upper()}." if layer else ""
-            colors = next((names for names in ("RGB", "Y")[: 1 + (not layer)] if all(prefix + c in places for c in names)), "")
-            if colors:
-                layers[part, layer] = [places[prefix + c] for c in f"{colors}A" if prefix + c in places]
-    names = {key: key[1] or specs[key[0]].get_string_attribute("name") for key in layers}
-    named = [key for key, name in names.items() if name.rpartition(".")[2].lower() in _COLOR_LAYERS]
-    plain = [key for key in layers if not key[1]]
-    found = [key for key in plain if key in named or not names[key]][:1] or named or plain[:1] or list(layers)
+    layers, plain = {}, []
+    for name, (part, places) in _layers(specs).items():
+        is_plain = "." not in specs[part].channelnames[min(places.values())]
+        if colors := next((letters for letters in ("RGB", "Y")[: 1 + is_plain] if places.keys() >= {*letters}), ""):
+            layers[name] = part, [places[letter] for letter in f"{colors}A" if letter in places]
+            plain += [name] * is_plain
+    found = list(filter(_is_picture, plain))[:1] or list(filter(_is_picture, layers)) or plain[:1] or list(layers)
     if len(found) == 1:
-        return found[0][0], layers[found[0]]
+        return layers[found[0]]
     if not found and specs[0].nchannels == 1:
         return 0, [0]
-    listed = f"the layers {', '.join(names.values())}" if found else f"the channels {paths.few(specs[0].channelnames)}"
+    listed = f"the layers {', '.join(layers)}" if found else f"the channels {paths.few(specs[0].channelnames)}"
     hint = "save the picture in the channels R, G and B"
     raise InputError(f"{paths.display(path)}: has {paths.display(listed)}, and it is not clear which is the picture", hint=hint)
+
+
+def _map_layer(path: Path, specs: Sequence[Any], layer: Layer) -> tuple[int, list[int]]:
+    """Find the part and the channels of a map in OpenEXR. Only a matte has alpha."""
+    layers = _layers(specs)
+    lone = {name: next(iter(places)) for name, (_, places) in layers.items() if len(places) == 1}
+    names = [name for name in layers if layer.kind == "labels" or not suggests(name, "labels") or suggests(name, "matte")]
+    if layer.kind == "matte":
+        fitting = [name for name in names if _is_picture(name) or suggests(name, "matte") or lone.get(name, "Z") != "Z"]
+        fitting = [name for name in fitting or names if not suggests(name, "depth")]
+    else:
+        lone_z = [name for name in names if lone.get(name) == "Z" and layer.kind == "depth"]
+        fitting = layer.likeliest(names) or lone_z or [name for name in names if lone.get(name) != "A"]
+    part, places = layers[layer.choose(path, list(layers), list(layers) if len(layers) == 1 else fitting)]
+    colors = [place for letter, place in places.items() if letter != "A"]
+    alpha = [places["A"]] if "A" in places and (layer.kind == "matte" or not colors) else []
+    return part, colors[: 3 if len(colors) >= 3 else 1] + alpha
 
 
 def whole_window(files: Sequence[Path]) -> Window:
@@ -286,7 +347,7 @@ def whole_window(files: Sequence[Path]) -> Window:
 
 
 def read(path: Path, window: Window | None = None) -> NativeImage:
-    """The picture of a file, upright. Floats are linear light, and get sRGB's curve; other values stay as they are.
+    """The picture of a file, upright. Floats are linear light, and get sRGB's primaries and curve; other values stay as they are.
 
     Args:
         window: what to read; by default the display window. It is black and transparent where the file has no pixels.
@@ -294,27 +355,84 @@ def read(path: Path, window: Window | None = None) -> NativeImage:
     Raises:
         InputError: as for `read_header`.
     """
-    with _opened(path) as file:
-        header = _header(path, file)
-        color, spec = header.color, header.specs[header.part]
-        dtype = {16: "half", 32: "float"}[color.bits] if color.is_float else "uint16" if color.bits > 8 else "uint8"
-        values = _pixels(path, file, header.part, header.channels, dtype)
-        is_premultiplied = file.format_name() in ("openexr", "tiff") and not spec.get_int_attribute("oiio:UnassociatedAlpha")
-    values = _orientation(spec).apply(_moved(values, header.stored, window or header.shown))
+    header, values = _read(path, None, window)
+    color = header.color
     if values.shape[2] < 3:
         values = values[..., [0, 0, 0, 1][: 2 + values.shape[2]]]
+    if values.dtype.kind != "f" and values.dtype not in (np.uint8, np.uint16):
+        values = values / np.float32(np.iinfo(values.dtype).max)
+        values = values if color.is_float else np.rint(65535 * values.clip(0)).astype(np.uint16)
     if color.is_float:
-        name = paths.display(path.with_name(f"*{path.suffix}"))
-        pixels = of_light(values, name, is_premultiplied=is_premultiplied)
+        light = _transformed(values, _to_srgb(header.specs[header.part]))
+        pixels = of_light(light, paths.display(path.with_name(f"*{path.suffix}")), is_premultiplied=header.is_premultiplied)
     elif color.bits > 8:
         top = 2**color.bits - 1  # OpenImageIO repeats the high bits in the low ones
         pixels = np.multiply(values >> (16 - color.bits), np.float32(255 / top), dtype=np.float32)
     else:
         pixels = values
-    if is_premultiplied and not color.is_float and pixels.shape[2] == 4:
+    if header.is_premultiplied and not color.is_float and pixels.shape[2] == 4:
         alpha = pixels[..., 3:]
         pixels = color.stored(np.dstack([(pixels[..., :3] * (255 / np.where(alpha > 0, alpha, 255))).clip(0, 255), alpha]))
     return NativeImage(np.ascontiguousarray(without_opaque_alpha(pixels)), color)
+
+
+def read_values(path: Path, layer: Layer) -> np.ndarray:
+    """The numbers of a map as they are stored, upright: [H,W], [H,W,3], or [H,W,4] with alpha. They are 0 outside the data window.
+
+    Raises:
+        InputError: as for `read_header`.
+    """
+    header, values = _read(path, layer, None)
+    if layer.kind == "labels" and header.color.bits in (10, 12):  # ids are not stretched
+        values = values >> (16 - header.color.bits)
+    if layer.kind != "matte" and path.suffix.lower() == EXR:
+        values = values[..., _filled(values)]
+        if not all(np.array_equal(values[..., 0], other, equal_nan=True) for other in np.moveaxis(values, 2, 0)[1:]):
+            names = paths.few(sorted(header.specs[header.part].channelnames[place] for place in header.channels))
+            raise InputError(f"{paths.display(path)}: has the channels {names}, which differ; expected a map in Z, or in gray")
+        return values[..., 0]
+    return values[..., 0] if values.shape[2] == 1 else values[..., [0, 0, 0, 1]] if values.shape[2] == 2 else values
+
+
+def _filled(values: np.ndarray) -> list[int]:
+    """The channels of a map that are in use. Some programs fill only red."""
+    return [place for place in range(values.shape[2]) if values.shape[2] == 1 or values[..., place].any()] or [0]
+
+
+def _read(path: Path, layer: Layer | None, window: Window | None) -> tuple[Header, np.ndarray]:
+    with _opened(path) as file:
+        header = _header(path, file, layer)
+        values = _pixels(path, file, header.part, header.channels)
+    return header, _orientation(header.specs[header.part]).apply(_moved(values, header.stored, window or header.shown))
+
+
+def _to_srgb(spec: Any) -> np.ndarray | None:
+    """The matrix from the primaries that a file states to those of sRGB; None if they are the same."""
+    name, stated = spec.get_string_attribute("oiio:ColorSpace"), spec.getattribute("chromaticities")
+    if isinstance(stated, tuple) and len(stated) == 8 and not name.startswith("lin_"):
+        name = next((name for name, points in _ACES.items() if np.allclose(stated[:6], points, atol=0.002)), "")
+        points = np.reshape(stated[:6], (3, 2))
+        is_gamut = np.isfinite(points).all() and abs(np.linalg.det(points[1:] - points[0])) > 0.01
+        matrix = _matrix_of(name) if name or not is_gamut else matrix_to_srgb(points)
+    else:
+        matrix = _matrix_of(name if name.startswith("lin_") else "")
+    return None if np.allclose(matrix, np.eye(3), atol=0.002) else matrix
+
+
+@cache
+def _matrix_of(space: str) -> np.ndarray:
+    """From a linear color space of OpenColorIO's own configuration, whichever the user has set; no change for an unknown name."""
+    oiio, units = _library(), np.eye(3, dtype=np.float32)
+    if space in ("", "lin_rec709_scene"):
+        return units
+    converted = oiio.ImageBufAlgo.colorconvert(oiio.ImageBuf(units[None]), space, "lin_rec709_scene", colorconfig="ocio://default")
+    return units if converted.geterror() else np.array(converted.get_pixels()[0].T)
+
+
+def _transformed(light: np.ndarray, matrix: np.ndarray | None) -> np.ndarray:
+    if matrix is None:
+        return light
+    return np.dstack([cv2.transform(light[..., :3].astype(np.float32), matrix), light[..., 3:]])
 
 
 def _moved(values: np.ndarray, window: Window, other: Window) -> np.ndarray:
@@ -326,75 +444,6 @@ def _moved(values: np.ndarray, window: Window, other: Window) -> np.ndarray:
     margins = (window.top - whole.top, whole.bottom - window.bottom), (window.left - whole.left, whole.right - window.right), (0, 0)
     top, left = other.top - whole.top, other.left - whole.left
     return np.pad(values, margins)[top : top + other.size[0], left : left + other.size[1]]
-
-
-def read_numbers(path: Path) -> np.ndarray:
-    """The floats of a TIFF or a PFM, [H,W] or [H,W,C].
-
-    Raises:
-        InputError: as for `read_header`.
-    """
-    with _opened(path) as file:
-        (spec,) = _specs(path, file)
-        if str(spec.format) not in ("half", "float", "double"):
-            raise InputError(f"{paths.display(path)}: has values of the type {spec.format}; expected floats, or 8 or 16 bits")
-        values = _pixels(path, file, 0, range(min(3, spec.nchannels)), "double" if str(spec.format) == "double" else "float")
-    return values[..., 0] if values.shape[2] == 1 else values
-
-
-def read_depth(path: Path) -> np.ndarray:
-    """Return the numbers of the channel that holds depth, [H,W]: Z, that of a layer for depth, or the only one that varies.
-
-    Raises:
-        InputError: the file is damaged, or has no such channel.
-    """
-    with _opened(path) as file:
-        specs = _specs(path, file)
-        places = {name: (part, place) for part, spec in enumerate(specs) for place, name in enumerate(spec.channelnames)}
-        names = sorted(name for name in places if name.rpartition(".")[2] != "A")
-        of_depth = [name for name in names if any(word in name.lower() for word in _DEPTH_LAYERS)]
-        lone_z = [name for name in names if name.endswith(".Z") and f"{name[:-1]}X" not in names]  # normals have X, Y and Z
-        chosen = (places[name] for name in (["Z"] if "Z" in names else of_depth or lone_z or names))
-        maps = [_pixels(path, file, part, [place], str(specs[part].channelformat(place)))[..., 0] for part, place in chosen]
-    varied = [pixels for pixels in maps if (pixels != pixels.flat[0]).any()] or maps[:1]
-    if not varied or not all(np.array_equal(varied[0], other, equal_nan=True) for other in varied[1:]):
-        raise InputError(f"{paths.display(path)}: has the channels {paths.few(names)}; expected depth in Z, or in gray")
-    return varied[0]
-
-
-def read_alpha(path: Path) -> np.ndarray | None:
-    """Return the channel A of OpenEXR, [H,W]; None if there is none, or it is opaque.
-
-    Raises:
-        InputError: as for `read_header`.
-    """
-    with _opened(path) as file:
-        for part, spec in enumerate(_specs(path, file)):
-            if "A" in spec.channelnames:
-                place = spec.channelnames.index("A")
-                alpha = _pixels(path, file, part, [place], str(spec.channelformat(place)))[..., 0]
-                return alpha if (alpha != 1).any() or spec.nchannels == 1 else None
-    return None
-
-
-def rewrite_map(path: Path, original: Path, old: np.ndarray, new: np.ndarray) -> None:
-    """Copy an OpenEXR file, with a new map [H,W] in each channel that holds the old one.
-
-    Raises:
-        OutputError: the file cannot be written.
-    """
-    parts = []
-    with _opened(original) as file:
-        for part, own in enumerate(_specs(original, file)):
-            channels = {}
-            for place, name in enumerate(own.channelnames):
-                stored = _pixels(original, file, part, [place], str(own.channelformat(place)))[..., 0]
-                channels[name] = new.astype(stored.dtype) if np.array_equal(stored, old, equal_nan=True) else stored
-            spec, values = _part(own, _stored(own), own, channels, own.get_string_attribute("name"), Inheritance())
-            if own.get_string_attribute("compression") not in _LOSSLESS:
-                spec["compression"] = "zip"
-            parts.append((spec, values))
-    _write_parts(path, EXR, parts)
 
 
 def _attributes(spec: Any) -> dict[str, Any]:
@@ -417,9 +466,10 @@ def write(
     credits_: dict[str, str] | None = None,
     timecode: str | None = None,
 ) -> None:
-    """Write native pixels to a new file of the type that `suffix` names. OpenEXR gets linear light, premultiplied by alpha.
+    """Write a new file of the type that `suffix` names. OpenEXR gets linear light, premultiplied, with its original's primaries.
 
     Args:
+        pixels: native ones; or, if the inheritance has a layer, numbers as `read_values` gives them.
         original: the file of the same type that they were made from.
         credits_: the attributes Artist and Copyright, if it has another type.
         timecode: as in `Header`.
@@ -428,16 +478,31 @@ def write(
         OutputError: the file cannot be written.
     """
     oiio, inheritance = _library(), inheritance or Inheritance()
-    strips = np.array_split(pixels, min(len(pixels), 1 + pixels.size // _STRIP_VALUES))
-    values = np.concatenate([_stored_values(strip, color, suffix) for strip in strips])
-    spec = oiio.ImageSpec(
-        values.shape[1], values.shape[0], values.shape[2], {"e": "half", "f": "float"}.get(values.dtype.char, values.dtype.name)
-    )
+    header = None if original is None else read_header(original, inheritance.layer)
+    own = None if header is None else header.specs[header.part]
+    if inheritance.layer is None:
+        to_srgb = _to_srgb(own) if own is not None and suffix == EXR else None
+        strips = np.array_split(pixels, min(len(pixels), 1 + pixels.size // _STRIP_VALUES))
+        values = np.concatenate([_stored_values(strip, color, suffix, to_srgb) for strip in strips])
+    elif original is None or header is None:
+        values = np.atleast_3d(pixels)
+    else:
+        are_narrow_ids = suffix == DPX and inheritance.layer.kind == "labels" and header.color.bits in (10, 12)
+        values, window = _with_map(original, header, pixels << (16 - header.color.bits) if are_narrow_ids else pixels)
+        color, inheritance = replace(header.color, profile=color.profile), replace(inheritance, has_layers=True, window=window)
+    kind = {"e": "half", "f": "float", "d": "double"}.get(values.dtype.char, values.dtype.name)
+    spec = oiio.ImageSpec(values.shape[1], values.shape[0], values.shape[2], kind)
     spec["compression"], spec["PixelAspectRatio"] = "zip", float(pixel_aspect)
     spec["DateTime"] = time.strftime("%Y:%m:%d %H:%M:%S", time.gmtime(original.stat().st_mtime if original else 0))
-    spec["oiio:UnassociatedAlpha"] = int(suffix != EXR)
+    spec["oiio:UnassociatedAlpha"] = int(suffix != EXR and not (inheritance.layer and header and header.is_premultiplied))
+    if inheritance.layer is not None and own is not None:
+        spec.alpha_channel = own.alpha_channel
+    elif inheritance.layer is not None and suffix == EXR:
+        spec.channelnames = ("Z" if inheritance.layer.kind == "depth" else "Y",)
+    if suffix in TIFF and values.dtype.kind == "f":
+        spec["tiff:Predictor"] = 1  # tifffile reads the one for floats only with a further package
     if suffix == DPX:
-        spec["oiio:BitsPerSample"] = color.bits if color.bits in (8, 10, 12) else 16
+        spec["oiio:BitsPerSample"] = color.bits if color.bits in (10, 12) else 8 * values.itemsize
     if color.profile is not None:
         spec.attribute("ICCProfile", f"uint8[{len(color.profile)}]", np.frombuffer(color.profile, np.uint8))
     for name, text in (credits_ or {}).items():
@@ -446,19 +511,38 @@ def write(
         digits = int(timecode.replace(":", "").replace(";", ""), 16)
         spec.attribute("smpte:TimeCode", oiio.TypeTimeCode, (digits | _DROP_FRAME * (";" in timecode), 0))
     parts, density = [(spec, values)], 0.0
-    if original is not None:
-        with _opened(original) as file:
-            header = _header(original, file)
-            _inherit_attributes(spec, header.specs[header.part], inheritance)
-            if suffix == EXR:
-                parts = _exr_parts(spec, values, original, file, header, inheritance)
-            density = header.specs[0].get_float_attribute("XResolution")
+    if original is not None and header is not None:
+        _inherit_attributes(spec, own, inheritance)
+        if suffix == EXR:
+            parts = _exr_parts(spec, values, original, header, inheritance)
+        density = header.specs[0].get_float_attribute("XResolution")
     if suffix in TIFF and (density or pixel_aspect != 1):
         spec["XResolution"], spec["YResolution"] = density or _DENSITY, (density or _DENSITY) * pixel_aspect
     _write_parts(path, suffix, parts)
 
 
-def _stored_values(pixels: np.ndarray, color: Color, suffix: str) -> np.ndarray:
+def _with_map(original: Path, header: Header, numbers: np.ndarray) -> tuple[np.ndarray, Window]:
+    """Put a map in place of that of a file. Give the channels of its layer in OpenEXR, or else all, and their window.
+
+    What lies outside the display window stays, and the data window grows only if the map has left it.
+    """
+    own, is_exr = header.specs[header.part], original.suffix.lower() == EXR
+    window = header.stored.joined(header.shown)
+    with _opened(original) as file:
+        stored = _pixels(original, file, header.part, header.channels if is_exr else range(own.nchannels))
+    values = _orientation(own).apply(_moved(stored, header.stored, window))
+    top, left = header.shown.top - window.top, header.shown.left - window.left
+    shown = values[top : top + header.size[0], left : left + header.size[1]]
+    if numbers.ndim == 2:
+        shown[..., _filled(shown) if is_exr else header.channels] = numbers[..., None]
+    else:
+        shown[..., slice(None) if is_exr else header.channels] = numbers[..., [0, 3]] if len(header.channels) == 2 else numbers
+    if is_exr and np.count_nonzero(within := _moved(values, window, header.stored)) == np.count_nonzero(values):
+        return within, header.stored
+    return values, window
+
+
+def _stored_values(pixels: np.ndarray, color: Color, suffix: str, to_srgb: np.ndarray | None) -> np.ndarray:
     if suffix != EXR:
         if color.bits == 8:
             return pixels
@@ -467,6 +551,7 @@ def _stored_values(pixels: np.ndarray, color: Color, suffix: str) -> np.ndarray:
         return levels if bits == 16 else levels << (16 - bits) | levels >> (2 * bits - 16)
     values = pixels / np.float32(255)
     light, alpha = to_light(values[..., :3], color.transfer), values[..., 3:]
+    light = _transformed(light, None if to_srgb is None else np.linalg.inv(to_srgb))
     if alpha.size:
         light = np.dstack([light * np.where(alpha > 0, alpha, 1), alpha])  # as when reading, so that a glow without alpha stays
     dtype = np.float16 if color.bits <= (16 if color.is_float else _HALF_BITS) else np.float32
@@ -482,15 +567,15 @@ def _inherit_attributes(spec: Any, own: Any, inheritance: Inheritance) -> None:
 
 
 def _exr_parts(
-    spec: Any, values: np.ndarray, original: Path, file: Any, header: Header, inheritance: Inheritance
+    spec: Any, values: np.ndarray, original: Path, header: Header, inheritance: Inheritance
 ) -> list[tuple[Any, np.ndarray]]:
-    """Give a picture the windows and the compression of its original, and put it among the other channels and parts."""
+    """Give a picture or a map the windows and the compression of its original, and put it among the other channels and parts."""
     own = header.specs[header.part]
     if (compression := own.get_string_attribute("compression")) in _LOSSLESS:
         spec["compression"] = compression
     if inheritance.window is None and values.shape[:2] != header.size:
         return [(spec, values)]
-    window = header.shown if inheritance.window is None else header.stored
+    window = header.shown if inheritance.window is None else inheritance.window if inheritance.layer else header.stored
     values = _moved(values, inheritance.window or header.shown, window)
     spec.roi = _library().ROI(window.left, window.right, window.top, window.bottom, 0, 1, 0, values.shape[2])
     spec.roi_full = own.roi_full
@@ -498,9 +583,12 @@ def _exr_parts(
         return [(spec, values)]
 
     prefix = own.channelnames[header.channels[0]].rpartition(".")[0]
-    stated = [own.channelnames[place] for place in header.channels if len(header.channels) >= 3]
+    stated = [own.channelnames[place] for place in header.channels if len(header.channels) >= 3 or inheritance.layer]
     names = [*stated, *(f"{prefix}.{name}".lstrip(".") for name in "RGBA"[len(stated) :])]
     picture = {name: values[..., place] for place, name in enumerate(names[: values.shape[2]])}
+    if inheritance.layer is not None:  # they were read in one type
+        kinds = (str(own.channelformat(place)) for place in header.channels)
+        picture = {name: each.astype(_EXR_TYPES[kind]) for (name, each), kind in zip(picture.items(), kinds, strict=True)}
     parts = []
     for index, other in enumerate(header.specs):
         is_main = index == header.part
@@ -508,9 +596,11 @@ def _exr_parts(
         for kind in dict.fromkeys(str(other.channelformat(place)) for place in range(other.nchannels)):
             places = [place for place in range(other.nchannels) if str(other.channelformat(place)) == kind]
             if places := [place for place in places if not (is_main and place in header.channels)]:
-                stored = _moved(_pixels(original, file, index, places, kind), _stored(other), window if is_main else _stored(other))
+                with _opened(original) as file:
+                    stored = _moved(_pixels(original, file, index, places), _stored(other), window if is_main else _stored(other))
                 channels |= {other.channelnames[place]: stored[..., column] for column, place in enumerate(places)}
         ids = {name: each for name, each in channels.items() if each.dtype == np.uint32 and each.max() >= _MAX_EXACT_ID}
+        ids = ids if len({each.dtype for each in channels.values()}) > 1 else {}
         name = other.get_string_attribute("name")
         for group, group_name in ({key: each for key, each in channels.items() if key not in ids}, name), (ids, f"{name}ids"):
             if group:

@@ -6,15 +6,16 @@ Also the one place to import the rest from: `sources` reads frames, and `sinks` 
 import os
 from collections import Counter
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from fractions import Fraction
 from pathlib import Path
 
-from vidgen.errors import InputError
-from vidgen.media import decoding, folders, images, label_arrays, masks_beside, paths
+from vidgen.errors import InputError, LossyLabelsError
+from vidgen.media import decoding, film, folders, images, label_arrays, masks_beside, paths
 from vidgen.media.decoding import FrameKind
 from vidgen.media.encoding import Quality
+from vidgen.media.layers import Layer, MapKind
 from vidgen.media.results import write_edited, write_like, write_native
 from vidgen.media.sinks import (
     OUTPUT_SUFFIXES,
@@ -58,7 +59,9 @@ __all__ = [
     "check_alpha",
     "check_output",
     "files_read",
+    "float_files",
     "folder_rate",
+    "is_float_file",
     "list_sources",
     "open_sink",
     "open_source",
@@ -93,12 +96,16 @@ def open_source(
     end: str | None = None,
     allow_truncated: bool = False,
     frame_rate: Fraction = FOLDER_FRAME_RATE,
+    maps: MapKind | None = None,
 ) -> FrameSource:
     """The frames at `where`: a video, an image, a folder of images, a glob, `frames/%05d.png`, or `-` for standard input.
 
     A suffix such as `[10:90]` takes frames 10 to 89, `[1.5s:4s]` takes seconds. `start` and `end` do the same: `45f` counts
     frames, any other number seconds. `frame_rate` applies to images; videos state theirs. With `allow_truncated`, a video
     that ends early yields the frames it has, and a frame that cannot be decoded repeats the previous one, with a warning.
+
+    With `maps`, frames hold the numbers that are stored, whatever their type; see `vidgen.media.maps`. A suffix such as `[depth]`
+    then names their layer in OpenEXR, or their array in an .npz.
 
     Raises:
         InputError: there is nothing readable.
@@ -109,30 +116,72 @@ def open_source(
             f"{paths.display(location)}: URLs are not supported", hint="download the file first, or pipe it in and give -"
         )
     cut, allow_truncated = cut.with_bounds(start, end), allow_truncated or _accepts_damage.get()
+    layer, kind = (None, kind) if maps is None else (Layer(maps, cut.layer), "labels")
     if location == "-":
         return StandardInput(kind, cut, allow_truncated)
-    path = Path(location)
-    if arrays := _array_files(path):
+    path, name = Path(location), paths.display(location)
+    floats = float_files(location) if maps else []
+    if maps == "labels" and floats and floats[0].suffix.lower() != film.PFM:  # images beside them would be the label maps
+        floats = []
+    files = floats or _array_files(path) or _image_files(path)
+    if cut.layer is not None and not (files and files[0].suffix.lower() in (".npz", film.EXR if maps else ".npz")):
+        raise InputError(f"{name}: has no layer {paths.display(cut.layer)}; only maps in OpenEXR or .npz are chosen by name")
+    if files and label_arrays.is_array(files[0]):
         if kind != "labels":
             raise InputError(f"{paths.display(path)}: NumPy arrays are only read as label maps", hint="save pictures as PNG")
-        return NumpySource(paths.display(location), arrays, cut, frame_rate)
-    files = _image_files(path)
+        return NumpySource(name, files, cut, frame_rate, layer)
     if files is None and kind == "labels" and images.is_still(path) and not images.is_animation(path):
         files = [path]
     if files is not None:
-        files = masks_beside.of_kind(files, kind)
+        files = masks_beside.of_kind(files, "pictures" if maps == "depth" else kind)
         folders.check_one_sequence(files)
-        return ImageSource(paths.display(location), files, kind, cut, frame_rate)
+        return ImageSource(name, files, kind, cut, frame_rate, layer)
     if not os.path.lexists(path) and paths.is_glob(location):
         path = _single_match(location)
     _check_kind(path)
-    if images.is_animation(path):
+    if maps in ("depth", "matte"):
+        return _open_numbers(path, Layer(maps), cut, allow_truncated)
+    source = _open_video(path, kind, cut, allow_truncated)
+    source.layer = layer
+    return source
+
+
+def _open_video(path: Path, kind: FrameKind, cut: paths.Cut, allow_truncated: bool) -> FrameSource:
+    if images.is_animation(path) and not images.is_deep_animation(path):
         return AnimationSource(path, kind, cut)
     paths.check_file(path)
     source = VideoSource(path, kind, cut, allow_truncated)
     if path.suffix.lower() == ".gif" and images.count_frames(path) > len(decoding.read_times(path)[0]):
         return AnimationSource(path, kind, cut)  # FFmpeg merges frames that state no delay
     return source
+
+
+def _open_numbers(path: Path, layer: Layer, cut: paths.Cut, allow_truncated: bool) -> FrameSource:
+    """Open a video of depth or mattes: exactly if it is lossless gray or plain RGB, and else as native pixels, without a layer."""
+    with suppress(LossyLabelsError):
+        exact = _open_video(path, "labels", cut, allow_truncated)
+        if next(iter(exact)).pixels.ndim == 2 or not exact.color.has_alpha:
+            exact.layer = layer
+            return exact
+    video = _open_video(path, "pictures", cut, allow_truncated)
+    if video.color.is_float:
+        raise InputError(f"{video.name}: holds floats, which are read from a video only as light", hint="save OpenEXR frames")
+    return video.native()
+
+
+def is_float_file(path: Path) -> bool:
+    """Tell whether a path has the suffix of a NumPy, PFM or OpenEXR file."""
+    return label_arrays.is_array(path) or path.suffix.lower() in (film.PFM, film.EXR)
+
+
+def float_files(location: str) -> list[Path]:
+    """List the NumPy, PFM or OpenEXR files that a name stands for, unless it stands for more images. Those are their previews."""
+    if os.path.lexists(location):
+        found = paths.list_folder(Path(location)) if os.path.isdir(location) else [Path(location)]
+    else:
+        found = paths.matching_pattern(location) if paths.is_pattern(location) else paths.matching_glob(location)
+    floats = list(filter(is_float_file, found))
+    return floats if len(floats) >= sum(map(images.is_image, found)) else []
 
 
 def _array_files(path: Path) -> list[Path]:
@@ -296,7 +345,9 @@ def files_read(where: str | Path) -> list[Path]:
         if paths.is_glob(location):
             return paths.matching_glob(location)
     path = Path(location)
-    return [path, *filter(_is_frame, paths.list_folder(path))] if path.is_dir() else [path]
+    return (
+        [path, *(file for file in paths.list_folder(path) if _is_frame(file) or is_float_file(file))] if path.is_dir() else [path]
+    )
 
 
 def folder_rate(fps: float | None) -> Fraction:

@@ -40,6 +40,7 @@ from vidgen.media.color import (
     without_opaque_alpha,
 )
 from vidgen.media.conversion import log_once
+from vidgen.media.layers import Layer
 from vidgen.media.panoptic import from_bdd_bitmask
 from vidgen.media.positions import states_position
 from vidgen.system import durable, file_types
@@ -111,7 +112,12 @@ def _is_of_film(path: Path) -> bool:
             Image.open(path, formats=_FORMATS).close()
         except Exception as error:  # reading will report any other
             return isinstance(error, UnidentifiedImageError)
-    return is_dpx_or_exr(path)
+    return is_dpx_or_exr(path) or path.suffix.lower() == film.PFM
+
+
+def is_read_as_film(path: Path, layer: Layer | None) -> bool:
+    """Whether OpenImageIO reads a picture or a map. Pillow would change the numbers of many TIFFs, but knows their palettes."""
+    return _is_of_film(path) or (layer is not None and layer.kind != "labels" and path.suffix.lower() in film.TIFF)
 
 
 def is_still(path: Path) -> bool:
@@ -148,6 +154,12 @@ def is_whole_animation(path: Path) -> bool:
     except InputError:
         return False
     return True
+
+
+def is_deep_animation(path: Path) -> bool:
+    """Whether an animated PNG has 16 bits, of which Pillow reads 8."""
+    with _opened(path, several=True) as image:
+        return _stored_top(image) > 255
 
 
 def count_frames(path: Path) -> int:
@@ -396,6 +408,12 @@ def read_native(path: Path, *, deep: bool = True) -> NativeImage:
         return film.read(path)
     with _opened(path) as image:
         has_deep_colors = _stored_top(image) > 255 and image.mode in ("RGB", "RGBA")
+        if (
+            image.mode in _SIXTEEN_BIT_MODES
+            and image.format == "TIFF"
+            and image.getexif().get(_TIFF_PHOTOMETRIC) == _TIFF_MIN_IS_WHITE
+        ):
+            return film.read(path)  # Pillow would give its negative
         is_coded_heif = image.format in _HEIF_FORMATS and not image.info.get("icc_profile")
         codes = _png_color_codes(path) if image.format == "PNG" else _heif_color_codes(path) if is_coded_heif else b""
         _load(path, image)
@@ -495,30 +513,22 @@ def _color_of_gamma(image: Image.Image) -> Color | None:
     return Color(profile=make_profile(primaries, gamma, name=f"gamma {gamma:.2f}"))
 
 
-def read_values(path: Path) -> np.ndarray:
-    """Read an image of measurements, such as depth, with its numbers as they are stored: [H,W] or [H,W,C], upright.
+def read_values(path: Path, layer: Layer) -> tuple[np.ndarray, np.ndarray | None]:
+    """Read a map with its numbers as they are stored, [H,W], [H,W,3] or [H,W,4], upright; and the palette of a label map.
 
     Raises:
-        InputError: as for `read_image`.
+        InputError: as for `read_image`, or for `read_labels`.
     """
-    if path.suffix.lower() == film.EXR:
-        return film.read_depth(path)
-    try:
-        return _read_stored_values(path)
-    except InputError as error:  # Pillow lacks PFM in color, and TIFF with 64 bits or with floats in color
-        if not isinstance(error.__cause__, UnidentifiedImageError) or path.suffix.lower() not in (".pfm", *film.TIFF):
-            raise
-    return film.read_numbers(path)
-
-
-def _read_stored_values(path: Path) -> np.ndarray:
-    if not is_dpx_or_exr(path):
-        with _opened(path) as image:
-            if image.mode in ("L", "F", *_SIXTEEN_BIT_MODES):
-                _load(path, image)
-                return np.array(ImageOps.exif_transpose(image))
+    if is_read_as_film(path, layer):
+        return film.read_values(path, layer), None
+    if layer.kind == "labels":
+        return read_label_image(path)
+    with _opened(path) as image:
+        if image.mode in ("L", *_SIXTEEN_BIT_MODES):
+            _load(path, image)
+            return np.array(ImageOps.exif_transpose(image)).astype(np.uint8 if image.mode == "L" else np.uint16, copy=False), None
     native = read_native(path)
-    return np.rint(257 * native.pixels).astype(np.uint16) if native.color.bits > 8 else native.pixels
+    return np.rint(257 * native.pixels).astype(np.uint16) if native.color.bits > 8 else native.pixels, None
 
 
 def read_layer(path: Path) -> np.ndarray:
@@ -615,11 +625,13 @@ def _ramp(top: int) -> np.ndarray:
 def encode_png(
     pixels: np.ndarray, *, fast: bool = False, color: Color = SRGB, exif: Image.Exif | None = None, aspect: Fraction = Fraction(1)
 ) -> bytes:
-    """PNG file content for uint8 [H,W,3], [H,W,4] (RGBA) or [H,W], uint16 [H,W], or native pixels of a color; exact."""
+    """PNG file content for uint8 or uint16 [H,W,3], [H,W,4] (RGBA) or [H,W], or native pixels of a color; exact."""
     level = 1 if fast else 6
-    if color.bits > 8:  # Pillow writes 16 bits only in gray
-        levels = np.rint(pixels * 257).clip(0, 65535).astype(np.uint16)[..., [2, 1, 0, 3][: pixels.shape[2]]]
-        content = cv2.imencode(".png", levels, [cv2.IMWRITE_PNG_COMPRESSION, level])[1].tobytes()
+    if pixels.ndim == 3 and (color.bits > 8 or pixels.dtype == np.uint16):  # Pillow writes 16 bits only in gray
+        levels = pixels if pixels.dtype == np.uint16 else np.rint(pixels * 257).clip(0, 65535).astype(np.uint16)
+        content = cv2.imencode(".png", levels[..., [2, 1, 0, 3][: pixels.shape[2]]], [cv2.IMWRITE_PNG_COMPRESSION, level])[
+            1
+        ].tobytes()
     else:
         buffer = io.BytesIO()
         Image.fromarray(np.ascontiguousarray(pixels)).save(buffer, "PNG", compress_level=level)
@@ -630,6 +642,25 @@ def encode_png(
     if exif:
         chunks += png_chunk(b"eXIf" + exif.tobytes().removeprefix(b"Exif\0\0"))
     return content[:_PNG_HEADER_BYTES] + chunks + content[_PNG_HEADER_BYTES:]
+
+
+def encode_in_mode_of(original: Path, pixels: np.ndarray, suffix: str) -> bytes | None:
+    """Encode a map with the palette, the one bit, or the gray and alpha of its original; None if that has none of them."""
+    if not is_still(original) or _is_of_film(original) or suffix not in (".png", *film.TIFF):
+        return None
+    with _opened(original) as stored:
+        if stored.mode == "1" and np.isin(pixels, (0, 1, 255)).all():
+            image = Image.fromarray(np.atleast_3d(pixels)[..., 0] > 0)
+        elif stored.mode == "LA" and suffix == ".png" and pixels.shape[2:] == (4,):
+            image = Image.fromarray(pixels[..., [0, 3]])
+        elif stored.mode == "P" and pixels.ndim == 2:
+            image, palette = Image.fromarray(pixels), stored.getpalette() or []
+            image.putpalette(palette + [0] * (3 * int(pixels.max()) + 3 - len(palette)))
+            image.info = {key: value for key, value in stored.info.items() if key == "transparency"}
+        else:
+            return None
+    image.save(content := io.BytesIO(), "PNG" if suffix == ".png" else "TIFF")
+    return content.getvalue()
 
 
 def _color_chunks(color: Color) -> Iterator[bytes]:

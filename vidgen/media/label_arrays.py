@@ -1,51 +1,68 @@
 """Maps in NumPy's files, as programs save the predictions of a network."""
 
+import io
 import math
 import zipfile
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
 from pathlib import Path
-from typing import IO, Any, overload
+from typing import IO, Any
 
 import numpy as np
 
 from vidgen.errors import InputError
 from vidgen.media import integrity, paths
+from vidgen.media.layers import Layer
+from vidgen.system import durable
 
+SUFFIXES = (".npy", ".npz")
 _MAX_UNPACKED_BYTES = 2 << 30
 """Of what is read at once."""
 _SKIPPED_BYTES = 1 << 20
 """How much is unpacked at a time on the way to a map."""
+_MAX_CHANNELS = 4
 _MAX_ID, _VOID = 65535, 255
 _ARGMAX_HINT = "save the class of each pixel, such as the argmax of the scores"
 
 
 def is_array(path: Path) -> bool:
     """Tell whether a path has the suffix of a NumPy file."""
-    return path.suffix.lower() in (".npy", ".npz")
+    return path.suffix.lower() in SUFFIXES
 
 
 @dataclass(frozen=True)
 class Stored:
-    """The one array of a file, whose numbers begin at `offset` bytes."""
+    """An .npy, or the array in the `entry` of an .npz, whose numbers begin at `offset` bytes."""
 
     path: Path
+    entry: str | None
     shape: tuple[int, ...]
     is_transposed: bool
     dtype: np.dtype[Any]
     offset: int
 
     @staticmethod
-    def at(path: Path) -> Stored:
-        """Read the header of a file, or raise `InputError`."""
+    def at(path: Path, layer: Layer) -> Stored:
+        """Read the header of the array that holds some maps, or raise `InputError`."""
         paths.check_file(path)
-        with _opened(path) as file:
+        if path.suffix.lower() == ".npy":
+            return Stored._of(path, None)
+        with _errors(path), zipfile.ZipFile(path) as archive:
+            entries = {entry.removesuffix(".npy"): entry for entry in archive.namelist()}
+        fitting = list(entries)
+        if len(fitting) > 1 and layer.name is None:
+            fitting = [name for name, entry in entries.items() if _may_be_maps(path, entry)]
+        return Stored._of(path, entries[layer.choose(path, list(entries), layer.likeliest(fitting) or fitting)])
+
+    @staticmethod
+    def _of(path: Path, entry: str | None) -> Stored:
+        with _opened(path, entry) as file:
             is_first_version = np.lib.format.read_magic(file) == (1, 0)
             header = (np.lib.format.read_array_header_1_0 if is_first_version else np.lib.format.read_array_header_2_0)(file)
             if header[2].kind not in "buif" or min(header[0], default=0) < 0:
                 raise ValueError(f"it holds {header[2]} {list(header[0])}")
-            return Stored(path, *header, file.tell())
+            return Stored(path, entry, *header, file.tell())
 
     @property
     def squeezed(self) -> tuple[int, ...]:
@@ -54,19 +71,14 @@ class Stored:
 
     def parts(self, shape: tuple[int, ...], indices: range) -> Iterator[np.ndarray]:
         """Divide the array into parts of a shape, and read some consecutive ones, or raise `InputError`."""
-        if self.is_transposed:  # each part is spread over the whole file
-            yield from self.read().reshape(-1, *shape)[indices.start : indices.stop]
-            return
-        with _opened(self.path) as file:
+        with _opened(self.path, self.entry) as file:
+            if self.is_transposed:  # each part is spread over the whole file
+                file.seek(self.offset)
+                yield from self._next(file, self.shape[::-1]).T.reshape(-1, *shape)[indices.start : indices.stop]
+                return
             file.seek(self.offset + indices.start * math.prod(shape) * self.dtype.itemsize)
             for _ in indices:
                 yield self._next(file, shape)
-
-    def read(self) -> np.ndarray:
-        """Read all of it, or raise `InputError`."""
-        with _opened(self.path) as file:
-            file.seek(self.offset)
-            return self._next(file, self.shape[::-1]).T if self.is_transposed else self._next(file, self.shape)
 
     def _next(self, file: IO[bytes], shape: tuple[int, ...]) -> np.ndarray:
         if (num_bytes := math.prod(shape) * self.dtype.itemsize) > _MAX_UNPACKED_BYTES:
@@ -79,101 +91,123 @@ class Stored:
         return np.frombuffer(content, self.dtype).reshape(shape).astype(self.dtype.newbyteorder("="))
 
 
-@contextmanager
-def _opened(path: Path) -> Iterator[IO[bytes]]:
-    """Open an .npy, or the only one in an .npz."""
-    name = paths.display(path)
+def _may_be_maps(path: Path, entry: str) -> bool:
+    """Cameras, rates and names lie beside the maps."""
     try:
-        if path.suffix.lower() == ".npy":
-            with path.open("rb") as file:
-                yield file
-            return
-        with zipfile.ZipFile(path) as archive:
-            entries = archive.infolist()
-            if len(entries) != 1:
-                held = paths.few([Path(entry.filename).stem for entry in entries])
-                raise InputError(f"{name}: holds the arrays {held}; expected one", hint="save the maps alone")
-            with archive.open(entries[0]) as entry:
-                entry.MAX_SEEK_READ = _SKIPPED_BYTES  # type: ignore[attr-defined]
-                yield entry
+        return sum(side > _MAX_CHANNELS for side in Stored._of(path, entry).shape) >= 2
+    except InputError:
+        return False
+
+
+@contextmanager
+def _errors(path: Path) -> Iterator[None]:
+    try:
+        yield
     except InputError:
         raise
     except Exception as error:  # damaged headers and archives raise many kinds
-        raise InputError(f"{name}: not a readable NumPy array of numbers ({error})") from error
+        raise InputError(f"{paths.display(path)}: not a readable NumPy array of numbers ({error})") from error
+
+
+@contextmanager
+def _opened(path: Path, entry: str | None) -> Iterator[IO[bytes]]:
+    with _errors(path), path.open("rb") as file:
+        if entry is None:
+            yield file
+            return
+        with zipfile.ZipFile(file) as archive, archive.open(entry) as unpacked:
+            unpacked.MAX_SEEK_READ = _SKIPPED_BYTES  # type: ignore[attr-defined]
+            yield unpacked
 
 
 @dataclass(frozen=True)
-class Stack(Sequence[np.ndarray]):
-    """Consecutive maps of a file, which are read one at a time. Iterate over it: an index unpacks all that lies before."""
+class Stack:
+    """The maps of a file, one or more, which are read one at a time."""
 
     stored: Stored
     shape_of_map: tuple[int, ...]
-    indices: range
+    count: int
 
     @staticmethod
-    def of(stored: Stored, num_axes_of_map: int) -> Stack:
-        """Take the last axes of an array as a map, and the one before, if there is one, as time."""
-        shape = stored.squeezed[-num_axes_of_map:]
-        integrity.check_size(paths.display(stored.path), shape[1], shape[0])
-        stack = Stack(stored, shape, range(math.prod(stored.squeezed[:-num_axes_of_map])))
-        if stored.path.suffix.lower() == ".npy":  # so a file that is cut short fails before any work
-            stack[-1]
+    def at(path: Path, layer: Layer) -> Stack:
+        """Open [H,W] or [T,H,W], with colors or alpha on a last axis, and with any further axes of one entry.
+
+        Raises:
+            InputError: the file is damaged or too large, or holds something else.
+        """
+        stored, are_labels = Stored.at(path, layer), layer.kind == "labels"
+        shape = stored.squeezed
+        has_channels = (stored.dtype == np.uint8 and shape[-1:] == (3,)) if are_labels else shape[-1:] in ((3,), (4,))
+        num_axes = 2 + (has_channels and len(shape) > 2)
+        if len(shape) - num_axes not in (0, 1) or not all(shape):
+            expected = f"expected {'ids' if are_labels else 'numbers'} [H,W] or [T,H,W]"
+            found = f"{paths.display(path)}: is {stored.dtype} {list(stored.shape)}"
+            raise InputError(f"{found}; {expected}", hint=_ARGMAX_HINT if are_labels else None)
+        stack = Stack(stored, shape[-num_axes:], math.prod(shape[:-num_axes]))
+        integrity.check_size(paths.display(path), stack.shape_of_map[1], stack.shape_of_map[0])
+        if stored.entry is None and path.stat().st_size < stored.offset + math.prod(shape) * stored.dtype.itemsize:
+            raise InputError(f"{paths.display(path)}: not a readable NumPy array of numbers (it is cut short)")
         return stack
 
-    @property
-    def shape(self) -> tuple[int, ...]:
-        """That of all maps together."""
-        return len(self), *self.shape_of_map
-
-    def __len__(self) -> int:
-        return len(self.indices)
-
-    def __iter__(self) -> Iterator[np.ndarray]:
-        return self.stored.parts(self.shape_of_map, self.indices)
-
-    @overload
-    def __getitem__(self, index: int) -> np.ndarray: ...
-    @overload
-    def __getitem__(self, index: slice) -> Stack: ...
-    def __getitem__(self, index: int | slice) -> np.ndarray | Stack:
-        if isinstance(index, slice):
-            return replace(self, indices=self.indices[index])
-        (one,) = self.stored.parts(self.shape_of_map, range(self.indices[index], self.indices[index] + 1))
-        return one
+    def between(self, start: int, stop: int) -> Iterator[np.ndarray]:
+        """Yield some consecutive maps, or raise `InputError`."""
+        return self.stored.parts(self.shape_of_map, range(start, stop))
 
 
-def open_maps(path: Path) -> Stack:
-    """Open the label maps of a file as ids [T,H,W] or colors [T,H,W,3].
+@contextmanager
+def writing(path: Path, suffix: str, count: int, layer: Layer, original: Path | None) -> Iterator[Callable[[np.ndarray], None]]:
+    """Give a function that adds each of `count` maps to a new .npy or .npz.
 
-    Raises:
-        InputError: it is damaged, or holds something else.
+    If it gets as many numbers as its `original`, it has that one's shape, and an .npz has the other arrays too.
     """
-    stored = Stored.at(path)
-    shape = stored.squeezed
-    num_axes = 3 if stored.dtype == np.uint8 and shape[-1:] == (3,) else 2
-    if len(shape) - num_axes not in (0, 1) or not all(shape):
-        found = f"{stored.dtype} {list(stored.shape)}"
-        raise InputError(f"{paths.display(path)}: is {found}; expected ids [H,W] or [T,H,W]", hint=_ARGMAX_HINT)
-    return Stack.of(stored, num_axes)
+    like = Stored.at(original, layer) if original is not None and is_array(original) else None
+    name = like.entry if like is not None and like.entry else f"{layer.kind}.npy"
+    with ExitStack() as opened:
+        stream: Any = _Stream(opened.enter_context(durable.appending(path)))
+        archive = (
+            opened.enter_context(zipfile.ZipFile(stream, "w", zipfile.ZIP_DEFLATED, compresslevel=1)) if suffix == ".npz" else None
+        )
+        shape: tuple[int, ...] = ()
+
+        def add(pixels: np.ndarray) -> None:
+            nonlocal stream, shape
+            if not shape:
+                shape = (count,) * (count > 1) + pixels.shape
+                if like is not None and len(like.squeezed) == len(shape):  # with its axes of one entry, as in [T,1,H,W]
+                    sides = iter(shape)
+                    shape = tuple(1 if side == 1 else next(sides) for side in like.shape)
+                if archive is not None:
+                    if like is not None and like.entry and like.shape == shape:
+                        _copy_other_arrays(like, archive)
+                    stream = opened.enter_context(archive.open(name, "w", force_zip64=True))
+                np.lib.format.write_array_header_1_0(stream, {"descr": pixels.dtype.str, "fortran_order": False, "shape": shape})
+            stream.write(pixels.tobytes())
+
+        yield add
 
 
-def open_stack(path: Path) -> Stack | None:
-    """Open the depth maps or mattes of a file, [T,H,W] or with three or four channels; None if it has no such stack.
-
-    Raises:
-        InputError: it is damaged.
-    """
-    if not is_array(path):
-        return None
-    stored = Stored.at(path)
-    shape = stored.squeezed
-    num_axes = 3 if shape[-1:] in ((3,), (4,)) else 2
-    return Stack.of(stored, num_axes) if len(shape) == num_axes + 1 and all(shape) else None
+def _copy_other_arrays(stored: Stored, archive: zipfile.ZipFile) -> None:
+    with zipfile.ZipFile(stored.path) as original:
+        entries = [entry for entry in original.namelist() if entry != stored.entry]
+    for entry in entries:
+        with archive.open(entry, "w", force_zip64=True) as copy:
+            copy.writelines(_content(stored.path, entry))
 
 
-def load(path: Path) -> np.ndarray:
-    """Read the one array of a file, or raise `InputError`."""
-    return Stored.at(path).read()
+def _content(path: Path, entry: str) -> Iterator[bytes]:
+    with _opened(path, entry) as file:
+        yield from iter(lambda: file.read(_SKIPPED_BYTES), b"")
+
+
+class _Stream(io.RawIOBase):
+    """A file that grows, as NumPy and zipfile expect it."""
+
+    def __init__(self, file: durable.Appender) -> None:
+        self._file = file
+
+    def write(self, data: Any) -> int:
+        self._file.write(data)
+        return len(data)
 
 
 def to_ids(values: np.ndarray, name: str) -> np.ndarray:

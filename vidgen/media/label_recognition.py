@@ -76,6 +76,11 @@ def table_beside(source: FrameSource) -> tuple[str, LabelTable] | None:
     return None if file is None else (paths.display(file.name), LabelTable.from_file(file))
 
 
+def has_names(table: LabelTable) -> bool:
+    """Whether a table says more than which ids occur."""
+    return table.values is None or not all(map(_NUMBERED.fullmatch, table.names))
+
+
 def footage_hint(table: LabelTable | None) -> str:
     """What to do with footage, for a model with this table."""
     if table is not None and is_street(table.names):
@@ -263,7 +268,7 @@ class LabelReader:
 
     def _tells_more(self, beside: LabelTable) -> bool:
         """Whether a table beside the maps says more than which ids occur, and the model has names to match it with."""
-        return not any(all(map(_NUMBERED.fullmatch, table.names)) for table in (beside, self._own) if table.values is not None)
+        return has_names(beside) and has_names(self._own)
 
     def _read_or_explain(self, choice: _Choice, frame: Frame) -> np.ndarray:
         try:

@@ -20,6 +20,7 @@ from vidgen.system.text import decode
 Unit = Literal["frames", "seconds"]
 
 _CUT = re.compile(r"^(?P<path>.+)\[(?P<start>[^\[\]:]*):(?P<end>[^\[\]:]*)\]$", re.DOTALL)
+_LAYER = re.compile(r"^(?P<path>.+)\[(?P<layer>[^\[\]:]+)\]$", re.DOTALL)
 _NUMBER_PATTERN = re.compile(r"%(?:0(?P<width>[1-9]))?d(?![^\W\d_])")
 _ARCHIVE = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
 """First bytes of .xlsx, .ods and .zip files, and of .xls."""
@@ -352,14 +353,16 @@ class Position:
 
 @dataclass(frozen=True)
 class Cut:
-    """From `start` up to but not including `end`; None is the start or end of the clip."""
+    """From `start` up to but not including `end`; None is the start or end of the clip. `layer` names a layer or an array."""
 
     start: Position | None = None
     end: Position | None = None
+    layer: str | None = None
 
     def with_bounds(self, start: str | None, end: str | None) -> Cut:
         """Replace the bounds that are given: `45f` counts frames, any other number seconds."""
-        return Cut(parse_position(start, plain="seconds") or self.start, parse_position(end, plain="seconds") or self.end)
+        first, last = (parse_position(text, plain="seconds") for text in (start, end))
+        return Cut(first or self.start, last or self.end, self.layer)
 
     def __bool__(self) -> bool:
         return self.start is not None or self.end is not None
@@ -388,9 +391,16 @@ def parse_position(text: str | None, *, plain: Unit) -> Position | None:
 def split_cut(where: str) -> tuple[str, Cut]:
     """Separate a suffix such as `[10:90]` or `[1.5s:]` from a name; plain numbers count frames, as slices do.
 
-    The name of an existing file is never split.
+    A layer comes before it, as in `shot.npz[depth][10:90]`. The name of an existing file is never split, nor a glob that matches.
     """
-    match = _CUT.match(where) if where.endswith("]") else None
-    if match is None or os.path.lexists(where):
+    if not where.endswith("]") or os.path.lexists(where):
         return where, Cut()
-    return match["path"], Cut(parse_position(match["start"], plain="frames"), parse_position(match["end"], plain="frames"))
+    if match := _CUT.match(where):
+        location, cut = split_cut(match["path"]) if _LAYER.match(match["path"]) else (match["path"], Cut())
+        return location, Cut(
+            parse_position(match["start"], plain="frames"), parse_position(match["end"], plain="frames"), cut.layer
+        )
+    match = _LAYER.match(where)
+    if match and (os.path.lexists(match["path"]) or match["path"].lower().endswith((".exr", ".npz"))) and not matching_glob(where):
+        return match["path"], Cut(layer=match["layer"])
+    return where, Cut()

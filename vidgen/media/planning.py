@@ -15,6 +15,7 @@ from vidgen.errors import InputError
 from vidgen.media import film, images, paths, sinks, tracks
 from vidgen.media.color import HLG, PQ, RGB, SRGB, Color
 from vidgen.media.encoding import Quality, encoding_of
+from vidgen.media.layers import Layer
 from vidgen.media.presentation import PLAIN, Presentation
 from vidgen.media.sources import FrameSource
 from vidgen.system import file_types
@@ -38,6 +39,7 @@ class Request:
         color: takes the place of the source's, as if that had been converted.
         size: (height, width) of the result, if it differs.
         adds_alpha: whether the result has transparent parts of its own.
+        numbers_as, layer: of maps that keep their stored numbers, the suffix of the files, and the layer that they replace.
     """
 
     keep: Collection[str] = ()
@@ -48,6 +50,8 @@ class Request:
     adds_alpha: bool = False
     also_keeps: Collection[str] = (DEPTH, COLOR)
     is_footage: bool = True
+    numbers_as: str | None = None
+    layer: Layer | None = None
 
     @property
     def kept(self) -> Collection[str]:
@@ -148,6 +152,9 @@ def _joined(names: list[str]) -> str:
 
 
 def _plan(source: FrameSource, suffix: str, request: Request) -> Plan:
+    if request.numbers_as is not None:  # a still of the same type is written with all else that it holds
+        plan = Plan(request.numbers_as, request.color or SRGB, inheritance=film.Inheritance(layer=request.layer))
+        return plan if source.origin is None else _with_video(plan, source, source.origin, request)
     suffix = _suffix_of_frames(source, request) if suffix == FOLDER else suffix
     plan = _plan_pixels(source, suffix, request)
     if source.origin is not None:

@@ -32,7 +32,7 @@ class Result:
     def __init__(self, source: FrameSource, out: str | Path, request: Request, *, is_before_work: bool = True) -> None:
         self._source, self._out, self._quality = source, out, request.quality
         self.plan = plan_result(source, out, request, is_before_work=is_before_work)
-        has_alpha = self.plan.has_alpha or (request.is_footage and source.is_transparent())
+        has_alpha = self.plan.has_alpha or (request.is_footage and request.layer is None and source.is_transparent())
         self._own = replace(request.color or source.color, has_alpha=has_alpha)
         self._originals: Iterator[Frame] | None = None
         self._said: set[str] = set()
@@ -44,7 +44,9 @@ class Result:
         if plan.losses:
             self._say(logging.WARNING, f"leaves out the source's {', '.join(plan.losses)}")
         keeps_grid = plan.suffix in (".png", *film.TIFF) and not source.has_clock and all(map(images.is_image, source.paths[:1]))
-        if source.pixel_aspect != 1 and plan.suffix not in sinks.WITH_PIXEL_ASPECT and not keeps_grid:
+        if plan.inheritance.layer is not None:
+            options["kind"] = "numbers"
+        elif source.pixel_aspect != 1 and plan.suffix not in sinks.WITH_PIXEL_ASPECT and not keeps_grid:
             self._say(logging.INFO, f"is resampled to square pixels, since viewers of {plan.suffix} expect them")
         taken_over = {"audio": source.audio, "origin": source.origin, "files": source.paths, "resamples_stills": not keeps_grid}
         pixels = {"color": plan.color, "has_alpha": plan.has_alpha, "quality": self._quality, "frame_suffix": plan.suffix}

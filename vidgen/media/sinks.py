@@ -3,21 +3,20 @@
 import logging
 import os
 from abc import ABC, abstractmethod
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 import cv2
 import numpy as np
 
 from vidgen.errors import InputError
-from vidgen.media import encoding, film, images, paths, tracks
+from vidgen.media import encoding, film, images, label_arrays, paths, tracks
 from vidgen.media.animations import encode_animation
 from vidgen.media.color import SRGB, Color
-from vidgen.media.decoding import FrameKind
 from vidgen.media.delays import GIF_TICK, MAX_FRAME_RATE, MILLISECOND, Delays
 from vidgen.media.encoding import Quality
 from vidgen.media.journal import Journal, Packet
@@ -32,6 +31,8 @@ OUTPUT_SUFFIXES = file_types.WRITTEN
 
 _FOLDER_PATTERN = "%05d.png"
 STILL_SUFFIXES = (".png", *film.SUFFIXES)
+NUMBER_SUFFIXES = (".png", film.EXR, film.DPX, *film.TIFF, film.PFM, *label_arrays.SUFFIXES)
+"""Of the files that hold one map each with its stored numbers."""
 VIDEO_SUFFIXES = (".mp4", ".mov", ".mkv", ".webm")
 _BYTES_PER_PIXEL = {".gif": 0.7, images.ANIMATION_SUFFIX: 1.7, ".webp": 0.25}
 """Of detailed footage in the formats of animations, roughly."""
@@ -39,6 +40,8 @@ ANIMATION_SUFFIXES = tuple(_BYTES_PER_PIXEL)
 _HUGE_MEGABYTES = 50
 WITH_PIXEL_ASPECT = (".mp4", ".mov", ".mkv", film.EXR, film.DPX)
 WITHOUT_ALPHA = (".mp4", ".gif", ".ppm")
+SinkKind = Literal["pictures", "labels", "numbers"]
+"""Numbers are maps of any type, in a format that was found to hold them; see `vidgen.media.map_writing`."""
 ALPHA_HINT = "write .mov (ProRes 4444), .webm, .mkv or a folder of PNG files"
 
 
@@ -51,7 +54,7 @@ class FrameSink(ABC):
 
     stretch = Fraction(1)
 
-    def __init__(self, name: str, kind: FrameKind, color: Color = SRGB) -> None:
+    def __init__(self, name: str, kind: SinkKind, color: Color = SRGB) -> None:
         self.name, self.kind, self.color = name, kind, color
         self.num_frames = 0
         self._layout: str | None = None
@@ -74,9 +77,10 @@ class FrameSink(ABC):
         colored = (
             pixels.ndim == 3 and pixels.shape[2] in channels and pixels.dtype == (np.float32 if self.color.bits > 8 else np.uint8)
         )
-        if not colored and not (self.kind == "labels" and pixels.ndim == 2 and pixels.dtype in (np.uint8, np.uint16)):
+        are_ids = self.kind == "labels" and pixels.ndim == 2 and pixels.dtype in (np.uint8, np.uint16)
+        if not (colored or are_ids or self.kind == "numbers"):
             raise ValueError(f"{self.name}: cannot write {layout} as {self.kind}")
-        if self._layout not in (None, layout):
+        if self._layout not in (None, layout) and not (self.kind == "numbers" and isinstance(self, _ImageSink)):
             raise InputError(f"{self.name}: frame {self.num_frames} is {layout}, but earlier frames are {self._layout}")
         if self._last_pts is not None and pts <= self._last_pts:
             raise ValueError(f"{self.name}: frame {self.num_frames} has pts {pts} after {self._last_pts}; timestamps must increase")
@@ -116,7 +120,7 @@ class FrameSink(ABC):
 class _VideoSink(FrameSink):
     """A video, whose journal holds the encoder's own packets."""
 
-    def __init__(self, name: str, kind: FrameKind, writer: encoding.VideoWriter) -> None:
+    def __init__(self, name: str, kind: SinkKind, writer: encoding.VideoWriter) -> None:
         super().__init__(name, kind, writer.color)
         self._writer = writer
 
@@ -157,7 +161,17 @@ class _Stills:
 
     def write(self, path: Path, pixels: np.ndarray, index: int, *, fast: bool) -> None:
         original = self.files[index] if index < len(self.files) else None
-        is_anonymized = self.inheritance.is_anonymized
+        is_anonymized, layer = self.inheritance.is_anonymized, self.inheritance.layer
+        if layer and self.suffix in label_arrays.SUFFIXES:
+            with label_arrays.writing(path, self.suffix, 1, layer, original) as add:
+                add(pixels)
+            return
+        if layer and original and (content := images.encode_in_mode_of(original, pixels, self.suffix)):
+            durable.operations.write(path, content)
+            return
+        if self.suffix == film.PFM:
+            durable.operations.write(path, cv2.imencode(film.PFM, np.atleast_3d(pixels)[..., ::-1].astype(np.float32))[1].tobytes())
+            return
         if self.suffix == ".png":
             exif = None if original is None else images.kept_exif(original, is_anonymized=is_anonymized)
             durable.operations.write(
@@ -181,7 +195,7 @@ class _Stills:
 class _ImageSink(FrameSink):
     """Image files in a folder, named by the given names and then by numbers. Its journal holds their content."""
 
-    def __init__(self, name: str, kind: FrameKind, stills: _Stills, folder: Path, pattern: str, names: Sequence[str]) -> None:
+    def __init__(self, name: str, kind: SinkKind, stills: _Stills, folder: Path, pattern: str, names: Sequence[str]) -> None:
         super().__init__(name, kind, stills.color)
         self._stills, self._folder, self._pattern, self._names = stills, folder, pattern, names
 
@@ -203,7 +217,7 @@ class _ImageSink(FrameSink):
 
 
 class _SingleImageSink(FrameSink):
-    def __init__(self, name: str, kind: FrameKind, stills: _Stills, path: Path) -> None:
+    def __init__(self, name: str, kind: SinkKind, stills: _Stills, path: Path) -> None:
         super().__init__(name, kind, stills.color)
         self._stills, self._path = stills, path
 
@@ -211,6 +225,17 @@ class _SingleImageSink(FrameSink):
         if self.num_frames:
             raise InputError(f"{self.name}: can hold only one image", hint="choose a folder or a video")
         self._stills.write(self._path, pixels, 0, fast=False)
+
+
+class _StackSink(FrameSink):
+    """Maps in one array."""
+
+    def __init__(self, name: str, add: Callable[[np.ndarray], None]) -> None:
+        super().__init__(name, "numbers")
+        self._add = add
+
+    def _write(self, pixels: np.ndarray, pts: int, duration: int | None) -> None:
+        self._add(pixels)
 
 
 class _AnimationSink(FrameSink):
@@ -253,7 +278,7 @@ def _animation(path: Path, name: str, frame_rate: Fraction, quality: Quality) ->
         durable.operations.write(path, encode_animation(frames, seconds, suffix, quality))
 
 
-def output_place(path: str | Path, *, kind: FrameKind = "pictures", single: bool = False) -> durable.Output:
+def output_place(path: str | Path, *, kind: SinkKind = "pictures", single: bool = False) -> durable.Output:
     """The output place for a name, to claim it; see `open_sink` for the names.
 
     Args:
@@ -265,7 +290,7 @@ def output_place(path: str | Path, *, kind: FrameKind = "pictures", single: bool
     target, pattern = _target(path, single=single)
     name = paths.display(path)
     suffix = Path(pattern or target).suffix.lower()
-    if suffix not in OUTPUT_SUFFIXES:
+    if suffix not in OUTPUT_SUFFIXES and not (kind == "numbers" and suffix in NUMBER_SUFFIXES):
         raise InputError(
             f"{name}: cannot write {suffix}; supported are {' '.join(OUTPUT_SUFFIXES)} and folders",
             hint="end the name with / to fill a folder with images",
@@ -296,7 +321,7 @@ def sidecar_place(path: str | Path) -> durable.Output:
     return durable.Output(sidecar_path(path), "sidecar")
 
 
-def check_output(path: str | Path, *, kind: FrameKind = "pictures", overwrite: bool = False, single: bool = False) -> None:
+def check_output(path: str | Path, *, kind: SinkKind = "pictures", overwrite: bool = False, single: bool = False) -> None:
     """Refuse an output that cannot be written; `durable.claim` also does this, and reserves it.
 
     Raises:
@@ -314,7 +339,7 @@ def sink_like(source: FrameSource, out: str | Path, **options: Any) -> AbstractC
         frame_rate=source.frame_rate,
         pixel_aspect=source.pixel_aspect,
         names=source.frame_names,
-        num_frames=source.num_frames,
+        num_frames=source.count() if options.get("kind") == "numbers" else source.num_frames,
         **options,
     )
 
@@ -346,7 +371,7 @@ def open_sink(
     *,
     time_base: Fraction,
     frame_rate: Fraction,
-    kind: FrameKind = "pictures",
+    kind: SinkKind = "pictures",
     color: Color = SRGB,
     has_alpha: bool = False,
     audio: tracks.Origin | Path | None = None,
@@ -381,7 +406,7 @@ def open_sink(
         files: that the frames were made from. A pattern takes their numbers, and stills their metadata.
         single: see `output_place`.
         claim: the caller's claim; without it, the output is claimed here.
-        num_frames: how many are expected, to announce a huge animation.
+        num_frames: how many are expected, to announce a huge animation; of numbers, exactly.
         frame_suffix: of the files in a folder.
         presentation, inheritance, tags: see `vidgen.media.planning.Plan`.
         resamples_stills: whether those whose pixel aspect viewers ignore are resampled too, although they then match no mask.
@@ -412,7 +437,10 @@ def open_sink(
                 else:
                     file_names = [paths.pattern_name(pattern, number) for number in paths.frame_numbers(files) or ()]
                 sink = _ImageSink(name, kind, stills, temporary, pattern, file_names)
-            elif suffix in STILL_SUFFIXES:
+            elif suffix in label_arrays.SUFFIXES and (layer := stills.inheritance.layer) and num_frames:
+                stack_of_maps = label_arrays.writing(temporary, suffix, num_frames, layer, files[0] if len(files) == 1 else None)
+                sink = _StackSink(name, writing.enter_context(stack_of_maps))
+            elif suffix in (*STILL_SUFFIXES, film.PFM):
                 sink = _SingleImageSink(name, kind, stills, temporary)
             elif suffix in ANIMATION_SUFFIXES:
                 delays = writing.enter_context(_animation(temporary, name, frame_rate, quality))
@@ -424,7 +452,7 @@ def open_sink(
                     suffix=suffix,
                     time_base=time_base,
                     frame_rate=frame_rate,
-                    kind=kind,
+                    kind="pictures" if kind == "pictures" else "labels",
                     quality=quality,
                     color=color,
                     has_alpha=has_alpha,
@@ -454,7 +482,7 @@ def _target(path: str | Path, *, single: bool) -> tuple[Path, str | None]:
         raise InputError("the output has no name")
     if name == "-":
         raise InputError("-: cannot write to standard output", hint="name a file")
-    if not single and paths.is_pattern(name) and Path(name).suffix.lower() in STILL_SUFFIXES:
+    if not single and paths.is_pattern(name) and Path(name).suffix.lower() in (*STILL_SUFFIXES, *NUMBER_SUFFIXES):
         return _named(Path(name).parent), Path(name).name
     if name.endswith(("/", os.sep)) or not Path(name).suffix:
         return _named(Path(name)), _FOLDER_PATTERN

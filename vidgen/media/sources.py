@@ -23,6 +23,7 @@ from vidgen.media.color import SRGB, Color
 from vidgen.media.conversion import log_once
 from vidgen.media.decoding import FrameKind
 from vidgen.media.imaging.cuts import are_unrelated
+from vidgen.media.layers import Layer
 from vidgen.media.sampling import spread_over
 from vidgen.system import durable
 
@@ -72,6 +73,7 @@ class FrameSource(ABC):
         damage: what is wrong with the file, once it was read with `allow_truncated`; None otherwise.
         is_retouched: whether something was taken out of the frames, which its other tracks and channels still show.
         is_anonymized: whether the frames hide someone; see `vidgen.media.anonymity`.
+        layer: of frames that are the stored numbers of maps, which of their files' layers they are.
         window: of frames that are read with their overscan, where they lie in their files.
         num_before, num_after: of a part of a video, how many frames of the file come before and after it.
     """
@@ -91,6 +93,7 @@ class FrameSource(ABC):
     damage: str | None = None
     is_retouched: bool = False
     is_anonymized: bool = False
+    layer: Layer | None = None
     window: film.Window | None = None
     num_before: int = 0
     num_after: int = 0
@@ -209,13 +212,19 @@ class ImageSource(_FileSource):
 
     _color: Color | None = None
 
-    def __init__(self, name: str, files: Sequence[Path], kind: FrameKind, cut: paths.Cut, frame_rate: Fraction) -> None:
+    def __init__(
+        self, name: str, files: Sequence[Path], kind: FrameKind, cut: paths.Cut, frame_rate: Fraction, layer: Layer | None = None
+    ) -> None:
         times = _frame_times(name, files, may_be_stills=kind != "labels")
         first, last = cut_range(name, times, 1 / frame_rate, cut)
         self.name, self.files, self.kind = name, list(files[first:last]), kind
         self._times, self._versions = times[first:last] - times[first], list(map(integrity.version_of, self.files))
-        self.size = images.read_size(self.files[0])
-        self.pixel_aspect = images.read_pixel_aspect(self.files[0])
+        self.layer = layer
+        if images.is_read_as_film(self.files[0], layer):
+            header = film.read_header(self.files[0], layer)
+            self.size, self.pixel_aspect = header.size, header.pixel_aspect
+        else:
+            self.size, self.pixel_aspect = images.read_size(self.files[0]), images.read_pixel_aspect(self.files[0])
         self.time_base, self.frame_rate, self.num_frames = 1 / frame_rate, frame_rate, len(self.files)
         self.single = len(files) == 1 and name == paths.display(files[0])
         self.paths, self.frame_names = tuple(self.files), _result_names(self.files)
@@ -270,7 +279,9 @@ class ImageSource(_FileSource):
         path = self.files[index]
         integrity.check_version(path, self._versions[index])
         palette = None
-        if self.kind == "labels":
+        if self.layer is not None:
+            pixels, palette = images.read_values(path, self.layer)
+        elif self.kind == "labels":
             pixels, palette = images.read_label_image(path)
         elif self.window is not None:
             image = film.read(path, self.window)
@@ -322,6 +333,7 @@ class ArraySource(FrameSource):
     Args:
         frames: arrays, or frames that carry their own times; an array [T,H,W] or [T,H,W,3] holds T of them.
         name: for messages.
+        layer: if they are maps with any numbers.
 
     Raises:
         InputError: there are no frames, or they differ in size or type.
@@ -334,7 +346,9 @@ class ArraySource(FrameSource):
         name: str = "arrays",
         frame_rate: Fraction = FOLDER_FRAME_RATE,
         time_base: Fraction | None = None,
+        layer: Layer | None = None,
     ) -> None:
+        self.layer = layer
         self.name, self.frame_rate, self.time_base = name, frame_rate, time_base or 1 / frame_rate
         self._frames = [
             item if isinstance(item, Frame) else Frame(np.ascontiguousarray(item), index, f"{name} frame {index}")
@@ -345,12 +359,10 @@ class ArraySource(FrameSource):
         first = self._frames[0].pixels
         for frame in self._frames:
             pixels = frame.pixels
-            if (
-                pixels.ndim not in (2, 3)
-                or (pixels.ndim == 3 and pixels.shape[2] != 3)
-                or pixels.dtype not in (np.uint8, np.uint16)
-            ):
-                raise InputError(f"{frame.name}: is {pixels.dtype} {list(pixels.shape)}; expected uint8 [H,W,3], or labels [H,W]")
+            has_type = pixels.dtype.kind in "buif" and pixels.size if layer else pixels.dtype in (np.uint8, np.uint16)
+            if pixels.ndim < 2 or pixels.shape[2:] not in ((), (3,), (4,) if layer else ()) or not has_type:
+                expected = f"a {layer.kind} map with a number for each pixel" if layer else "uint8 [H,W,3], or labels [H,W]"
+                raise InputError(f"{frame.name}: is {pixels.dtype} {list(pixels.shape)}; expected {expected}")
             if pixels.shape != first.shape:
                 raise InputError(f"{frame.name}: is {list(pixels.shape)}, but the first one is {list(first.shape)}")
         self.size, self.num_frames = (first.shape[0], first.shape[1]), len(self._frames)
@@ -367,15 +379,16 @@ class ArraySource(FrameSource):
 
 
 class NumpySource(FrameSource):
-    """Label maps in NumPy files: one for each frame, or one for the whole clip."""
+    """Maps in NumPy files: one for each frame, or one for the whole clip. Without a layer, they are ids of 8 or 16 bits."""
 
-    def __init__(self, name: str, files: Sequence[Path], cut: paths.Cut, frame_rate: Fraction) -> None:
-        self._files, self._first_maps = files, label_arrays.open_maps(files[0])
-        total = len(files) if len(files) > 1 else len(self._first_maps)
+    def __init__(self, name: str, files: Sequence[Path], cut: paths.Cut, frame_rate: Fraction, layer: Layer | None = None) -> None:
+        self.layer, self._wanted = layer, layer or Layer("labels", cut.layer)
+        self._files, self._first_maps = files, label_arrays.Stack.at(files[0], self._wanted)
+        total = len(files) if len(files) > 1 else self._first_maps.count
         times = _frame_times(name, files, may_be_stills=False) if len(files) > 1 else np.arange(total)
         self._indices = range(*cut_range(name, times, 1 / frame_rate, cut))
         self._times = times - times[self._indices.start]
-        height, width = self._first_maps.shape[1:3]
+        height, width = self._first_maps.shape_of_map[:2]
         self.name, self.paths, self.size = name, tuple(files), (height, width)
         self.time_base, self.frame_rate, self.num_frames = 1 / frame_rate, frame_rate, len(self._indices)
         self.single = total == 1 and name == paths.display(files[0])
@@ -396,19 +409,20 @@ class NumpySource(FrameSource):
     def between(self, start: int, stop: int) -> Iterator[Frame]:
         indices = self._indices[start:stop]
         if len(self._files) > 1:
-            yield from map(self._frame, indices)
-            return
-        for index, ids in zip(indices, self._first_maps[indices.start : indices.stop], strict=True):
-            name = f"{self.name} frame {index}"
-            yield Frame(label_arrays.to_ids(ids, name), int(self._times[index]), name)
+            return (self._frame(self._only_map(self._files[index]), index, paths.display(self._files[index])) for index in indices)
+        maps = zip(indices, self._first_maps.between(indices.start, indices.stop), strict=True)
+        return (self._frame(values, index, f"{self.name} frame {index}") for index, values in maps)
 
-    def _frame(self, index: int) -> Frame:
-        name, maps = paths.display(self._files[index]), label_arrays.open_maps(self._files[index])
-        ids = label_arrays.to_ids(maps[0], name)
-        if maps.shape[:3] != (1, *self.size):
-            hint = "if the files are separate clips, name each as an input"
-            raise InputError(f"{name}: is {list(maps.shape)}; expected one map of {self.size[1]}x{self.size[0]}", hint=hint)
-        return Frame(ids, int(self._times[index]), name)
+    def _frame(self, values: np.ndarray, index: int, name: str) -> Frame:
+        return Frame(values if self.layer else label_arrays.to_ids(values, name), int(self._times[index]), name)
+
+    def _only_map(self, file: Path) -> np.ndarray:
+        maps = label_arrays.Stack.at(file, self._wanted)
+        if (maps.count, *maps.shape_of_map[:2]) != (1, *self.size):
+            found = f"is {list(maps.stored.shape)}; expected one map of {self.size[1]}x{self.size[0]}"
+            raise InputError(f"{paths.display(file)}: {found}", hint="if the files are separate clips, name each as an input")
+        (values,) = maps.between(0, 1)
+        return values
 
 
 class MappedSource(FrameSource):
@@ -543,6 +557,7 @@ class VideoSource(_FileSource):
         if info.is_truncated:
             self._accept(DamagedVideoError(f"{self.name}: truncated: its end is missing"))
         self.size, self.time_base, self.frame_rate = info.size, info.time_base, info.frame_rate
+        self.is_lossless = info.is_lossless
         self.pixel_aspect, self._color = info.pixel_aspect, info.color
         self.num_frames = info.num_frames
         self._first_pts = info.start

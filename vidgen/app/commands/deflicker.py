@@ -19,7 +19,8 @@ if TYPE_CHECKING:
     from vidgen.editing.deflickering.drift import Drift
     from vidgen.evaluation.report import Finding
     from vidgen.media.frames import FrameSource
-    from vidgen.media.maps import MapKind, Maps
+    from vidgen.media.layers import MapKind
+    from vidgen.media.maps import Maps
 
 log = logging.getLogger(__name__)
 
@@ -53,7 +54,7 @@ class Deflicker(FootageTask, KindTask):
         """The rate of folders, and what belongs to the other kind of input."""
         yield from unused_rate(self.clip)
         if self.kind is not None:
-            yield ("on pictures", ("source",)) if self.map_kind is None else ("on maps", ("color_drift", "allow_truncated"))
+            yield ("on pictures", ("source",)) if self.map_kind is None else ("on maps", ("color_drift",))
 
     def placed(self) -> Deflicker:
         """Set the default output. That of maps has their own format."""
@@ -112,15 +113,19 @@ class Deflicker(FootageTask, KindTask):
     def _open_maps(self, kind: MapKind) -> tuple[Maps, FrameSource]:
         """Open the maps and their footage, whose frame rate they take if they have none."""
         from vidgen.media.frames import folder_rate, open_source
-        from vidgen.media.maps import NOUNS, open_maps
+        from vidgen.media.layers import NOUNS
+        from vidgen.media.maps import open_maps, paired
 
         if self.source is None:
-            raise ConfigError(f"{printable(self.clip)}: steadying {NOUNS[kind]} needs their footage as `source`")
+            hint = "if they are flat pictures, such as a cartoon, add `kind` pictures" if kind == "labels" else None
+            raise ConfigError(f"{printable(self.clip)}: steadying {NOUNS[kind]} needs their footage as `source`", hint=hint)
         if self.clip == "-":
             raise ConfigError(f"{NOUNS[kind]} cannot be read from standard input", hint="save them in a file")
-        footage = open_source(self.source, start=self.start, end=self.end, frame_rate=folder_rate(self.fps))
+        options: dict[str, Any] = {"start": self.start, "end": self.end, "allow_truncated": self.allow_truncated}
+        footage = open_source(self.source, frame_rate=folder_rate(self.fps), **options)
         rate = footage.frame_rate if self.fps is None else folder_rate(self.fps)
-        return open_maps(self.clip, kind, start=self.start, end=self.end, frame_rate=rate), footage
+        maps = open_maps(self.clip, kind, frame_rate=rate, **options)
+        return maps, paired(maps.source, footage, "footage")
 
     def _steady_maps(self, kind: MapKind, claim: durable.Claim) -> dict[str, Any]:
         from vidgen.editing.map_steadying.clips import steadied
@@ -132,7 +137,7 @@ class Deflicker(FootageTask, KindTask):
         maps, footage = self._open_maps(kind)
         source = maps.source
         values = steadied(maps, footage, self.strength)
-        write_maps(self.clip, maps, values, self.output, self.request(), claim)
+        write_maps(self.clip, maps, values, self.output, self.request(), claim, footage)
         seconds = round(time.monotonic() - started, 1)
         return {"output": self.output, "kind": kind, "frames": source.count(), "size": list(source.size), "seconds": seconds}
 

@@ -188,6 +188,8 @@ class Evaluate(MapInputs, KindTask):
     def unused(self) -> Unused:
         """What belongs to another kind of input, to an absent segmenter, or to absent label maps."""
         of_depth = ("backward_flow_files", "depth_scale", "max_depth", "valid_masks", "cameras")
+        if self.kind != "labels" or self.target is None:
+            yield "without `kind` labels and a `target`", ("target_encoding",)
         if self.kind != "depth":
             yield "without `kind` depth", of_depth
         if self.map_kind is not None:

@@ -12,7 +12,7 @@ from vidgen.errors import ConfigError, printable
 from vidgen.system.tasks import ClipTask, Option, Source, Task
 
 if TYPE_CHECKING:
-    from vidgen.media.maps import MapKind
+    from vidgen.media.layers import MapKind
 
 log = logging.getLogger(__name__)
 
@@ -32,7 +32,7 @@ class KindTask(ClipTask):
 
     def for_inputs(self) -> Self:
         """Recognize label maps."""
-        from vidgen.media.maps import are_label_maps
+        from vidgen.media.maps import are_label_maps, seem_to_be_depth
 
         if self.kind is not None or not self.clips:
             return self
@@ -41,6 +41,9 @@ class KindTask(ClipTask):
                 raise ConfigError(
                     f"{printable(self.clip)}: cannot tell what this array holds", hint="add `kind` depth, matte or labels"
                 )
+            if seem_to_be_depth(self.clip):
+                hint = "add `kind` depth, matte or pictures"
+                raise ConfigError(f"{printable(self.clip)}: is gray of more than 8 bits, which may be maps or pictures", hint=hint)
             return self
         log.info("%s: read as label maps; if they are pictures, add `kind` pictures", printable(self.clip))
         return self.changed(kind="labels")
@@ -59,6 +62,8 @@ class MapInputs(Task):
     """Use this flow: a .flo file for each pair of frames, from the earlier into the later."""
     backward_flow_files: Annotated[Path | None, Option("FOLDER", several="each", contents=("**/*.flo",))] = None
     """The same from the later into the earlier, for opw_nvds."""
+    target_encoding: Annotated[str | None, Option("TABLE")] = None
+    """The label table of --target, if its classes are numbered in another way than those of the maps."""
     depth_scale: Positive | None = None
     """Steps per meter of depth in whole numbers, such as 1000 for millimeters."""
     max_depth: Positive | None = None

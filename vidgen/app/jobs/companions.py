@@ -7,8 +7,7 @@ from pathlib import Path
 
 from vidgen.errors import InputError
 from vidgen.media import decoding, images, paths
-from vidgen.media.depth import is_float_file
-from vidgen.media.frames import list_sources
+from vidgen.media.frames import is_float_file, list_sources
 from vidgen.media.maps import list_maps
 from vidgen.media.places import labels_beside
 

@@ -11,7 +11,7 @@ from vidgen.editing.map_steadying.mattes import steadied_mattes
 from vidgen.errors import InputError
 from vidgen.media.frames import FrameSource
 from vidgen.media.imaging.areas import flat_share
-from vidgen.media.maps import DepthMaps, Maps, check_companion
+from vidgen.media.maps import DepthMaps, Maps
 from vidgen.system import progress
 
 _MAX_IDS_IN_VIEW = 4096
@@ -22,20 +22,22 @@ def steadied(maps: Maps, footage: FrameSource, strength: float = 1) -> Iterator[
     """Return the steadied `values` of some maps, which are computed as they are taken.
 
     Args:
+        footage: with one frame for each; see `vidgen.media.maps.paired`.
         strength: from 0, which changes nothing, to 1.
 
     Raises:
-        InputError: the footage does not belong to the maps, there is one map only, or label maps are pictures.
+        InputError: there is one map only, or label maps are pictures.
     """
-    check_companion(maps.source, footage, "footage")
     if maps.source.count() < 2:
         raise InputError(f"{maps.source.name}: holds one map; removing flicker needs at least two")
     first = next(iter(maps))
     if maps.kind == "labels" and flat_share(first) < _MIN_FLAT_SHARE and len(np.unique(first)) > _MAX_IDS_IN_VIEW:
         raise InputError(f"{maps.source.name}: has thousands of values and no flat regions; expected label maps")
+    if not strength:
+        return iter(maps)
     pixels = _Pixels(footage, f"steadying {maps.source.name}")
     if isinstance(maps, DepthMaps):
-        return steadied_depth(maps, pixels, strength, ceiling=maps.ceiling)
+        return steadied_depth(maps, pixels, strength, ceiling=maps.ceiling, sky=maps.sky)
     return (steadied_labels if maps.kind == "labels" else steadied_mattes)(maps, pixels, strength)
 
 

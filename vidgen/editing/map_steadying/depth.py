@@ -2,7 +2,7 @@
 
 At each place, a straight line is fitted through time along the flow, and gives the value of the present frame. So things that come
 nearer keep doing so, even at the ends of a shot. The result is the map plus a smooth correction, which leaves its edges as sharp as
-they were. Pixels without depth stay as they are and count nowhere: those that are 0 or not finite, and a sky at the highest number.
+they were. Holes and sky count nowhere. They stay as they are, unless the sky flickers.
 """
 
 import math
@@ -13,8 +13,10 @@ import cv2
 import numpy as np
 
 from vidgen.editing.map_steadying.depth_scale import steady_scales
+from vidgen.editing.map_steadying.sky import with_steady_sky
 from vidgen.editing.map_steadying.trajectories import Neighbor, Station, linked, neighbors, windows
 from vidgen.media.imaging.motion import rough_flow
+from vidgen.media.sky import NO_SKY, Sky
 
 RADIUS = 5
 """Frames on each side. Their weights are Gaussian, and end at two deviations."""
@@ -22,11 +24,10 @@ _SAME_SURFACE = 0.1
 """Of the map's range. A neighbor that differs by this has half its weight, since it may lie beyond an edge."""
 _SLOPE_PRIOR = 0.5
 """In squared frames. It keeps the line level where few frames have seen a place."""
-_MIN_SKY_SHARE = 0.001
 
 
 def steadied_depth(
-    maps: Iterable[np.ndarray], footage: Iterable[np.ndarray], strength: float = 1, *, ceiling: float = math.inf
+    maps: Iterable[np.ndarray], footage: Iterable[np.ndarray], strength: float = 1, *, ceiling: float = math.inf, sky: Sky = NO_SKY
 ) -> Iterator[np.ndarray]:
     """Yield each steadied map. Maps and footage are read twice.
 
@@ -39,7 +40,7 @@ def steadied_depth(
         return linked(maps, footage, rough_flow)  # the correction is smooth, and gains nothing from a finer one
 
     def small(station: Station) -> Station:
-        known = np.where(_is_known(station.values, ceiling), station.values, np.float32("nan"))
+        known = np.where(sky.is_distance(station.values), station.values, np.float32("nan"))
         return replace(station, values=cv2.resize(known, station.colors.shape[1::-1]))
 
     def rescaled(station: Station, scale: float, shift: float) -> tuple[np.ndarray, float, float, Station]:
@@ -47,23 +48,16 @@ def steadied_depth(
         return station.values, scale, shift, replace(own, values=scale * own.values + shift)
 
     scales = steady_scales(map(small, stations()), ceiling).tolist()
-    entries = (rescaled(station, *own) for station, own in zip(stations(), scales, strict=True))
+    entries = (rescaled(station, *own) for station, own in zip(with_steady_sky(stations(), sky, strength), scales, strict=True))
     for past, (values, scale, shift, center), future in windows(entries, RADIUS):
         others = list(neighbors([entry[-1] for entry in past], center, [entry[-1] for entry in future]))
-        is_known = _is_known(values, ceiling)
+        is_known = sky.is_distance(values)
         known = np.where(is_known, values, 0)
         steady = scale * known + shift + cv2.resize(_correction(center.values, others), values.shape[::-1])
         if known.min() >= 0:  # no depth turns into a hole
             steady = np.maximum(steady, scale * known / 2 if ceiling == math.inf else np.minimum(known, 1))
+        steady = np.minimum(steady, np.nextafter(np.float32(sky.far - (ceiling < math.inf)), 0))  # nor into sky
         yield np.where(is_known, known + strength * (steady - known), values)
-
-
-def _is_known(values: np.ndarray, ceiling: float) -> np.ndarray:
-    """In 8 bits, the highest number is simply the nearest thing. With more, a large area of it is the sky."""
-    is_known: np.ndarray = np.isfinite(values) & (values != 0)
-    if 255 < ceiling < math.inf and (is_sky := values == ceiling).mean() > _MIN_SKY_SHARE:
-        is_known &= ~is_sky
-    return is_known
 
 
 def _correction(values: np.ndarray, others: Sequence[Neighbor]) -> np.ndarray:

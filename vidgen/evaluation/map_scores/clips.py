@@ -2,7 +2,7 @@
 
 import itertools
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from fractions import Fraction
 from functools import cached_property
 from pathlib import Path
@@ -14,13 +14,15 @@ import numpy as np
 from flow.files import SUFFIXES, read_flow
 from vidgen.errors import InputError
 from vidgen.evaluation.inputs import as_tensor
+from vidgen.evaluation.map_scores.classes import Sides
 from vidgen.evaluation.map_scores.options import MapOptions
 from vidgen.evaluation.metrics.motion import Engine
 from vidgen.media import labels, paths
 from vidgen.media.arrays import ArrayFormat
 from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource, open_source
 from vidgen.media.imaging.motion import reduced, resized_flow, warp
-from vidgen.media.maps import DepthMaps, LabelMaps, Maps, check_companion, open_maps, resized
+from vidgen.media.label_recognition import has_names, table_beside
+from vidgen.media.maps import DepthMaps, LabelMaps, Maps, open_maps, paired, resized
 
 _FLOW_HEIGHTS = 288, 540
 """Flow is estimated at the height of the maps, but within these, and never above that of the footage."""
@@ -33,16 +35,20 @@ class Moment:
     """One frame of all inputs.
 
     Attributes:
-        values: the map under test, [H,W]: classes, depth with 0 where it is unknown, or alpha.
+        values: the map under test, [H,W]: classes, depth with 0 for holes and sky, or alpha.
         footage: float32 [H,W,3] in levels of 255, at the size of the map.
         truth: like `values`, at its own size.
         valid: the pixels that the user wants counted, bool, at its own size.
+        is_sky: of depth, bool [H,W].
+        is_unknown: where depth is not finite, or is sky at a far number; None if nowhere. A stored 0 counts as in the papers.
     """
 
     values: np.ndarray
     footage: np.ndarray | None = None
     truth: np.ndarray | None = None
     valid: np.ndarray | None = None
+    is_sky: np.ndarray | None = None
+    is_unknown: np.ndarray | None = None
 
     @cached_property
     def like_truth(self) -> np.ndarray:
@@ -51,8 +57,12 @@ class Moment:
         return resized(self.values, self.truth.shape)
 
     def counted(self, size: tuple[int, ...]) -> np.ndarray:
-        """Return `valid` at a (height, width)."""
-        return np.ones(size, bool) if self.valid is None else resized(self.valid, size)
+        """Return where the map is known and `valid`, at a (height, width)."""
+        return self.known(size) if self.valid is None else self.known(size) & resized(self.valid, size)
+
+    def known(self, size: tuple[int, ...]) -> np.ndarray:
+        """Return where nothing unknown enters the map at a (height, width)."""
+        return np.ones(size, bool) if self.is_unknown is None else resized(self.is_unknown.astype(np.float32), size) == 0
 
 
 @dataclass(frozen=True)
@@ -96,23 +106,36 @@ class MapClip:
 
     def __init__(self, where: Any, options: MapOptions) -> None:
         self.options = options
-        rate = Fraction(options.assumed_fps or FOLDER_FRAME_RATE).limit_denominator(1001)
-        table = None if options.labels in (None, "ids") else labels.find(str(options.labels))
-        self.maps = open_maps(where, options.kind, frame_rate=rate, table=table)
-        self.truth = None if options.target is None else open_maps(options.target, options.kind, table=table)
-        self.footage = None if options.source is None else _open_footage(options)
-        self._valid = None if options.valid_masks is None else open_maps(options.valid_masks, "matte")
-        self.num_frames = self.maps.source.count()
+        stated = Fraction(options.fps or options.assumed_fps or 0).limit_denominator(1001)
+        footage = None if options.source is None else _open_footage(options, stated or FOLDER_FRAME_RATE)
+        self.maps = self._open(where, options.labels, stated or (footage.frame_rate if footage else FOLDER_FRAME_RATE))
+        source = self.maps.source
+        self.num_frames = source.count()
         if self.num_frames < 2:
-            raise InputError(f"{self.maps.source.name}: holds one map; its scores need at least two")
+            raise InputError(f"{source.name}: holds one map; its scores need at least two")
+        rate = (footage or source).frame_rate
+        self.truth = None if options.target is None else self._open(options.target, options.target_encoding, rate)
+        self._valid = None if options.valid_masks is None else open_maps(options.valid_masks, "matte", frame_rate=rate)
+        self.footage = None if footage is None else paired(source, footage, "footage")
         self.companions = {} if self.footage is None else {"footage": self.footage}
-        self.companions |= {role: maps.source for role, maps in (("truth", self.truth), ("masks", self._valid)) if maps is not None}
-        for role, other in self.companions.items():
-            check_companion(self.maps.source, other, role)
-        self._check_same_encoding()
+        for role, other in (("truth", self.truth), ("masks", self._valid)):
+            if other is not None:
+                other.source = self.companions[role] = paired(source, other.source, role)
+        self.sides = (
+            Sides(self.maps, self.truth) if isinstance(self.maps, LabelMaps) and isinstance(self.truth, LabelMaps) else None
+        )
+        if self.sides is not None and options.labels == "ids":
+            self.sides.truth.table = None
         self._flow_files, self._backward_flow_files = map(self._list_flow, (options.flow_files, options.backward_flow_files))
-        timed = (source for source in (self.maps.source, self.footage) if source is not None and source.has_clock)
-        self.frame_rate = float(next(timed, self.maps.source).frame_rate)
+        self.frame_rate = float(source.frame_rate)
+
+    def _open(self, where: Any, encoding: str | None, rate: Fraction) -> Maps:
+        """Open maps, with the label table that is given, or else that which lies beside them if it names their classes."""
+        table = None if encoding in (None, "ids") else labels.find(str(encoding))
+        maps = open_maps(where, self.options.kind, frame_rate=rate, table=table, allow_truncated=self.options.allow_truncated)
+        if encoding is None and isinstance(maps, LabelMaps) and (beside := table_beside(maps.source)) and has_names(beside[1]):
+            maps.table = beside[1]
+        return maps
 
     def moments(self, *, with_footage: bool = False) -> Iterator[Moment]:
         """Yield all frames; footage is left out unless it is asked for."""
@@ -138,31 +161,28 @@ class MapClip:
         """Yield each moment, and its footage at the size for flow."""
         absent, (height, width) = itertools.repeat(None), self.maps.source.size
         pictures = (frame.pixels for frame in self.footage) if with_footage and self.footage is not None else absent
-        truths = absent if self.truth is None else self._numbers(self.truth)
+        truths = absent if self.truth is None else (numbers for numbers, _ in self._numbers(self.truth))
         masks = absent if self._valid is None else (alpha > 0.5 for alpha in self._valid)
-        for values, pixels, truth, valid in zip(self._numbers(self.maps), pictures, truths, masks, strict=False):
+        for (values, stored), pixels, truth, valid in zip(self._numbers(self.maps), pictures, truths, masks, strict=False):
+            moment = Moment(values, None, truth, valid)
+            if isinstance(self.maps, DepthMaps):
+                is_unknown = (stored != 0) & ~self.maps.sky.is_distance(stored)
+                moment = replace(moment, is_sky=self.maps.sky.covers(stored), is_unknown=is_unknown if is_unknown.any() else None)
             if pixels is None:
-                yield Moment(values, None, truth, valid), None
+                yield moment, None
                 continue
             footage = cv2.resize(pixels, (width, height), interpolation=cv2.INTER_AREA).astype(np.float32)
-            yield Moment(values, footage, truth, valid), reduced(pixels, int(np.clip(height, *_FLOW_HEIGHTS)))
+            yield replace(moment, footage=footage), reduced(pixels, int(np.clip(height, *_FLOW_HEIGHTS)))
 
-    def _numbers(self, maps: Maps) -> Iterator[np.ndarray]:
+    def _numbers(self, maps: Maps) -> Iterator[tuple[np.ndarray, np.ndarray]]:
+        """Yield what the scores see of each map, and its stored values."""
         if isinstance(maps, LabelMaps):
-            return map(maps.classes, maps.frames())
-        scale = (self.options.depth_scale if isinstance(maps, DepthMaps) and maps.holds_integers else None) or 1
-        return (np.nan_to_num(values, posinf=0, neginf=0) / np.float32(scale) for values in maps)
-
-    def _check_same_encoding(self) -> None:
-        maps, truth = self.maps, self.truth
-        if not isinstance(maps, LabelMaps) or not isinstance(truth, LabelMaps) or maps.table is not None:
-            return
-        if maps.holds_colors != truth.holds_colors:
-            colored, numbered = (maps, truth) if maps.holds_colors else (truth, maps)
-            raise InputError(
-                f"{colored.source.name}: holds colors, but {numbered.source.name} holds ids",
-                hint="give their label table with `labels`",
-            )
+            classes_of = self.sides.true_classes if self.sides is not None and maps is self.truth else maps.classes
+            return ((classes, classes) for classes in map(classes_of, maps.frames()))
+        if not isinstance(maps, DepthMaps):
+            return ((alpha, alpha) for alpha in maps)
+        scale = np.float32((self.options.depth_scale if maps.holds_integers else None) or 1)
+        return ((np.where(maps.sky.is_distance(values), values / scale, 0), values) for values in maps)
 
     def _list_flow(self, folder: str | Path | None) -> list[Path]:
         if folder is None:
@@ -176,10 +196,10 @@ class MapClip:
         return files
 
 
-def _open_footage(options: MapOptions) -> FrameSource:
+def _open_footage(options: MapOptions, rate: Fraction) -> FrameSource:
     if isinstance(options.source, str | Path):
-        return open_source(options.source)
-    return ArrayFormat(value_range=options.value_range).open(options.source, "the footage")
+        return open_source(options.source, frame_rate=rate, allow_truncated=options.allow_truncated)
+    return ArrayFormat(value_range=options.value_range).open(options.source, "the footage", frame_rate=rate)
 
 
 def _read_flow(file: Path, size: tuple[int, int]) -> tuple[np.ndarray, np.ndarray]:

@@ -21,6 +21,7 @@ from vidgen.evaluation.map_scores.tallies import ClipMean, masked_mean
 from vidgen.evaluation.metrics.quality import ssim
 from vidgen.media import paths
 from vidgen.media.imaging.motion import warp
+from vidgen.media.maps import resized
 
 _MAX_FLOW_PIXELS, _MAX_RATIO = 250, 1.01
 _NVDS_FALLOFF, _NVDS_FACTOR = 50, 10
@@ -34,6 +35,8 @@ def opw_and_rtc(pair: Pair) -> tuple[float, float]:
     assert pair.flow is not None
     depth, warped = pair.first.values, pair.pulled_back(pair.second.values)
     counts = pair.is_visible & (warped > 0) & (pair.flow <= _MAX_FLOW_PIXELS).all(axis=2) & pair.first.counted(depth.shape)
+    if pair.second.is_unknown is not None:
+        counts &= pair.pulled_back(pair.second.is_unknown.astype(np.float32)) == 0
     agrees = (np.maximum(depth, warped) < _MAX_RATIO * np.minimum(depth, warped)) | (depth <= 0)
     return masked_mean(np.abs(warped - depth), counts), masked_mean(agrees, counts)
 
@@ -43,7 +46,7 @@ def tcc(pair: Pair) -> float:
     first, second = pair.first, pair.second
     assert first.truth is not None
     assert second.truth is not None
-    counts = (first.truth > 0) & (second.truth > 0) & first.counted(first.truth.shape)
+    counts = (first.truth > 0) & (second.truth > 0) & first.counted(first.truth.shape) & second.known(first.truth.shape)
     changes = np.abs([second.like_truth - first.like_truth, second.truth - first.truth]) * counts
     own, true = torch.from_numpy(changes).double()[:, None, None]
     return float(ssim(own, true).clamp(min=0))
@@ -83,20 +86,27 @@ class Alignment:
     @staticmethod
     def fit(moments: Iterable[Moment], max_depth: float | None) -> Alignment | None:
         """Fit a clip; None if its truth has no depth below the maximum."""
-        sums, farthest = np.zeros((4, 4)), 0.0
+        sums, of_zeros, farthest = np.zeros((4, 4)), np.zeros((4, 4)), 0.0
         for moment in moments:
             assert moment.truth is not None
-            counts = _has_truth(moment.truth, max_depth)
+            counts = _has_truth(moment.truth, max_depth) & moment.known(moment.truth.shape)
             values, truth = moment.like_truth[counts].clip(_MIN_VALUE), moment.truth[counts].astype(np.float64)
             rows = np.stack([np.ones_like(truth), values, truth, 1 / truth])
-            sums += rows @ rows.T
+            zeros = rows[:, _touches_zero(moment)[counts]]
+            sums, of_zeros = sums + rows @ rows.T, of_zeros + zeros @ zeros.T
             farthest = truth.max(initial=farthest)
         if not sums[0, 0]:
             return None
-        (depth_shift, disparity_shift), (depth_scale, disparity_scale) = np.linalg.lstsq(sums[:2, :2], sums[:2, 2:], rcond=None)[0]
-        is_disparity = bool(depth_scale < 0 < disparity_scale)
-        scale, shift = (disparity_scale, disparity_shift) if is_disparity else (depth_scale, depth_shift)
-        return Alignment(scale, shift, is_disparity, max_depth or farthest, sums[0, 2] / sums[0, 1])
+        nonzero = sums - of_zeros if sums[0, 0] > of_zeros[0, 0] else sums
+        (shift, _), (scale, disparity_scale) = np.linalg.lstsq(nonzero[:2, :2], nonzero[:2, 2:], rcond=None)[0]
+        if is_disparity := bool(scale < 0 < disparity_scale):
+            shift, scale = np.linalg.lstsq(sums[:2, :2], sums[:2, 3], rcond=None)[0]
+        return Alignment(scale, shift, is_disparity, max_depth or farthest, nonzero[0, 2] / nonzero[0, 1])
+
+    def covers(self, moment: Moment) -> np.ndarray:
+        """Tell where a map has a depth, at the size of the truth. A 0 is a hole in depth, but far away in disparity."""
+        known = moment.known(moment.like_truth.shape)
+        return known if self.is_disparity else known & ~_touches_zero(moment)
 
     def depth(self, moment: Moment) -> np.ndarray:
         """Return a map as depth in the unit and at the size of the truth, float64."""
@@ -104,6 +114,10 @@ class Alignment:
         if self.is_disparity:
             aligned = 1 / aligned.clip(1 / self.max_depth)
         return aligned.clip(_MIN_VALUE, self.max_depth)
+
+
+def _touches_zero(moment: Moment) -> np.ndarray:
+    return resized((moment.values == 0).astype(np.float32), moment.like_truth.shape) > 0
 
 
 def _has_truth(truth: np.ndarray, max_depth: float | None) -> np.ndarray:
@@ -164,7 +178,7 @@ def reprojection_error(
     inside = (x >= 0) & (x < depth.shape[1]) & (y >= 0) & (y < depth.shape[0])
     projected = np.zeros_like(other)
     projected[y[inside].astype(int), x[inside].astype(int)] = z[inside]
-    return float(np.nan_to_num(masked_mean(np.abs(projected - other) / other, (projected > 0) & counts)))
+    return float(np.nan_to_num(masked_mean(np.abs(projected - other) / other, (projected > 0) & (other > 0) & counts)))
 
 
 class DepthMeter(MapMeter):
@@ -184,8 +198,10 @@ class DepthMeter(MapMeter):
         self._index += 1
         if moment.truth is None or self._alignment is None:
             return {}
+        if not (counts := _has_truth(moment.truth, self.clip.options.max_depth)).any():
+            return {}
         errors = np.abs(self._alignment.depth(moment) - moment.truth) / moment.truth.clip(_MIN_VALUE)
-        return self._counted({"abs_rel": masked_mean(errors, _has_truth(moment.truth, self.clip.options.max_depth))})
+        return self._counted({"abs_rel": masked_mean(errors, counts & self._alignment.covers(moment))})
 
     def add_pair(self, pair: Pair) -> dict[str, float]:
         row = {}
@@ -211,7 +227,7 @@ class DepthMeter(MapMeter):
         return [f"the maps {found}, so tcc, which compares them as they are, says little"]
 
     def _tae(self, pair: Pair, cameras: Cameras, alignment: Alignment) -> float:
-        first, second = alignment.depth(pair.first), alignment.depth(pair.second)
+        first, second = (np.where(alignment.covers(each), alignment.depth(each), np.nan) for each in (pair.first, pair.second))
         motion = np.linalg.inv(cameras.poses[self._index + 1]) @ cameras.poses[self._index]
         intrinsics = cameras.intrinsics[self._index]
         forward = reprojection_error(first, second, intrinsics, motion, pair.second.counted(second.shape))

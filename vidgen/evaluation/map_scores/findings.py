@@ -14,7 +14,7 @@ from vidgen.evaluation.report import MAX_HEAT, Finding
 from vidgen.evaluation.severity import severity_of, spoiled_share
 from vidgen.media.imaging.motion import stays_inside, warp
 from vidgen.media.labels import IGNORED
-from vidgen.media.maps import LabelMaps
+from vidgen.media.maps import DepthMaps, LabelMaps
 
 _SLACK_SHARE = 1 / 200
 """Of the height. An outline that misses its place by no more is put down to the flow."""
@@ -186,10 +186,25 @@ class MapFinder:
 
     def _find_in_depth(self, pair: Pair, is_followed: np.ndarray) -> None:
         """Things really come nearer, so only a change that is taken back in the next frame is flicker."""
-        before, after = pair.first.values, pair.pulled_back(pair.second.values)
-        extent = float(np.ptp(np.percentile(before[::4, ::4], (2, 98))))
-        is_known = is_followed & (before != 0) & (after != 0)
-        change = np.where(is_known, (after - before) / (extent or math.inf), np.float32("nan"))
+        first, second = pair.first, pair.second
+        assert pair.flow is not None
+        assert first.is_sky is not None
+        assert second.is_sky is not None
+        assert isinstance(self._clip.maps, DepthMaps)
+        is_zero_far = self._clip.maps.sky.mark == 0
+        holes = ((each.values == 0) & ~(is_sky & is_zero_far) for each, is_sky in ((first, first.is_sky), (second, second.is_sky)))
+        before, after = (np.where(hole, np.float32("nan"), each.values) for hole, each in zip(holes, (first, second), strict=True))
+        known = first.values[::4, ::4][first.values[::4, ::4] != 0]
+        extent = float(np.ptp(np.percentile(known, (2, 98)))) if known.size else 0
+        change = (pair.pulled_back(after) - before) / (extent or math.inf)
+        if not is_zero_far and (first.is_sky.any() or second.is_sky.any()):  # into sky, or out of it, is the whole range
+            was_sky, is_sky = first.is_sky.view(np.uint8), warp(second.is_sky.view(np.uint8), pair.flow, cv2.INTER_NEAREST)
+            has_value = (first.is_sky | (first.values != 0)) & (
+                (is_sky > 0) | (warp(second.values, pair.flow, cv2.INTER_NEAREST) != 0)
+            )
+            leap = (is_sky.astype(np.float32) - was_sky) * self._beyond_slack(was_sky, is_sky)
+            change = np.where(has_value & ((was_sky | is_sky) > 0), leap, change)
+        change[~is_followed] = np.nan
         last, self._last_pair, last_change, self._last_change = self._last_pair, pair, self._last_change, change
         if last is None or last.second is not pair.first:
             return

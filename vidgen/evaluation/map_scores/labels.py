@@ -7,14 +7,13 @@ from collections.abc import Sequence
 
 import numpy as np
 
+from vidgen.evaluation.map_scores.classes import MIN_ACCURACY
 from vidgen.evaluation.map_scores.clips import MapClip, Moment, Pair
 from vidgen.evaluation.map_scores.meter import MapMeter
 from vidgen.evaluation.map_scores.tallies import Mean, MeanIou, masked_mean
 from vidgen.media.labels import IGNORED
 
 WINDOWS = {"mvc8": 8, "mvc16": 16}
-_MIN_ACCURACY = 0.25
-"""Below this share of right pixels, maps and truth hardly mean the same by their ids."""
 
 
 def warp_as_vspw(classes: np.ndarray, flow: np.ndarray) -> np.ndarray:
@@ -41,7 +40,8 @@ class LabelMeter(MapMeter):
 
     def add_moment(self, moment: Moment) -> dict[str, float]:
         self._num_frames += 1
-        return {} if moment.truth is None else {"miou": self._miou.add(moment.truth, moment.like_truth)}
+        is_labeled = moment.truth is not None and (moment.truth != IGNORED).any()
+        return {} if moment.truth is None or not is_labeled else {"miou": self._miou.add(moment.truth, moment.like_truth)}
 
     def add_pair(self, pair: Pair) -> dict[str, float]:
         first, second, row = pair.first, pair.second, {}
@@ -59,6 +59,10 @@ class LabelMeter(MapMeter):
 
     def remarks(self) -> list[str]:
         num_right, num_pixels = self._miou.shared.total(), self._miou.in_reference.total()
-        if num_right >= _MIN_ACCURACY * num_pixels:
-            return []
-        return [f"only {num_right / num_pixels:.0%} of the pixels have their true id; the truth may number its classes differently"]
+        remarks = [] if self.clip.sides is None else self.clip.sides.remarks()
+        if num_right >= MIN_ACCURACY * num_pixels:
+            return remarks
+        return [
+            *remarks,
+            f"only {num_right / num_pixels:.0%} of the pixels have their true id; the truth may number its classes differently",
+        ]

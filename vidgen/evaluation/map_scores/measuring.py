@@ -15,6 +15,7 @@ import vidgen
 from vidgen.errors import InputError
 from vidgen.evaluation.compare import is_contest, rank
 from vidgen.evaluation.inputs import name_of, place_of
+from vidgen.evaluation.map_scores.classes import Sides, ignore_unlabeled, match_classes
 from vidgen.evaluation.map_scores.clips import MapClip
 from vidgen.evaluation.map_scores.depth import DepthMeter
 from vidgen.evaluation.map_scores.findings import MapFinder
@@ -28,6 +29,7 @@ from vidgen.evaluation.metrics.score import Score
 from vidgen.evaluation.metrics.temporal import Columns, columns_of
 from vidgen.evaluation.report import Difference, Finding, Gate, MapDetails, MetricValue, Provenance, Report, Verdict
 from vidgen.media import paths
+from vidgen.media.labels import IGNORED
 from vidgen.media.maps import LabelMaps, list_maps
 from vidgen.media.partners import describe_size
 from vidgen.models.weights.devices import current_device
@@ -80,8 +82,11 @@ def _measure(clip: MapClip, engine: Engine | None) -> MeasuredClip:
             rows.append(meter.add_moment(pair.first))
         rows.append(meter.add_pair(pair) | meter.add_moment(pair.second) | finder.add(pair))
     tallies = {name: tally for name, tally in meter.tallies.items() if name in chosen} | {"frozen_maps": finder.frozen}
-    classes = {class_ for tally in tallies.values() if isinstance(tally, MeanIou) for class_ in tally.in_reference}
-    names = {class_: clip.maps.name_of(class_) for class_ in classes} if isinstance(clip.maps, LabelMaps) else {}
+    classes = {
+        class_ for tally in tallies.values() if isinstance(tally, MeanIou) for class_ in tally.in_reference + tally.in_other
+    } - {IGNORED}
+    namer = clip.sides or clip.maps
+    names = {class_: namer.name_of(class_) for class_ in classes} if isinstance(namer, Sides | LabelMaps) else {}
     columns = {name: values for name, values in columns_of(rows).items() if name in chosen}
     remarks = [*meter.remarks(), *_stretching(clip)]
     if finder.inspected and (num_left := clip.num_frames - len(finder.inspected)):
@@ -91,12 +96,12 @@ def _measure(clip: MapClip, engine: Engine | None) -> MeasuredClip:
 
 
 def _num_covered(name: str, rows: Sequence[Mapping[str, float]], clip: MapClip) -> int:
-    """Count the frames that a score covers. Truth may be sparse on purpose, so a score against it covers a clip or does not."""
+    """Count the frames that a score covers. Truth may be sparse on purpose, so a score against it covers the frames without any."""
     measured = {index for index, row in enumerate(rows) if math.isfinite(row.get(name, math.nan))}
     if name == "frozen_maps":  # where nothing moves, nothing is frozen
         return clip.num_frames
     if "target" in MAP_METRICS[clip.options.kind][name].needs:
-        return clip.num_frames if measured else 0
+        return clip.num_frames - sum(math.isnan(row.get(name, 0)) for row in rows) if measured else 0
     return len(measured | {index - 1 for index in measured})
 
 
@@ -133,6 +138,11 @@ def evaluate_maps(maps: Any, *, compare: Mapping[str, Any] | None = None, **opti
     gates = [Gate.parse(text) for text in settings.fail_if]
     engine = _create_engine(settings)
     opened = [(where, _open_clips(where, settings)) for where in (maps, *(compare or {}).values())]
+    if settings.labels != "ids":
+        sets = [[clip.sides for clip in clips.values() if clip.sides is not None] for _, clips in opened]
+        for sides in sets:
+            match_classes(sides)
+        ignore_unlabeled([each for sides in sets for each in sides])  # alike for all that are compared
     reports = []
     for where, clips in opened:
         measured = {name: _measure(clip, engine) for name, clip in clips.items()}
@@ -156,6 +166,7 @@ def _gated(report: Report, clips: Mapping[str, MeasuredClip], gates: Sequence[Ga
     unchecked = [reason for gate, reason in missed.items() if gate.is_undecided(report.metrics)]
     passed = [gate.key for gate in gates if gate not in missed] + [_FINDINGS] * settings.fail_on_findings
     gaps = [gap for check in dict.fromkeys(passed) if (gap := _gap(check, clips))]
+    gaps += [damage for each in clips.values() if passed and (damage := each.clip.maps.source.damage)]
     return report.model_copy(update={"faults": faults + gaps, "unchecked": unchecked + gaps})
 
 
@@ -233,6 +244,9 @@ def _by_name(clips: Sequence[Path]) -> dict[str, Path]:
 
 
 def _report(where: Any, clips: Mapping[str, MeasuredClip], options: MapOptions, engine: Engine | None) -> Report:
+    if len({each.clip.maps.table for each in clips.values() if isinstance(each.clip.maps, LabelMaps)}) > 1:
+        numbers: dict[str, int] = {}
+        clips = {name: _renumbered(each, numbers) for name, each in clips.items()}
     first, chosen = next(iter(clips.values())), options.chosen_metrics()
     tallies = first.tallies
     if is_pooled := len(clips) > 1:
@@ -267,6 +281,13 @@ def _report(where: Any, clips: Mapping[str, MeasuredClip], options: MapOptions, 
         provenance=_provenance(where, list(clips.values()), options, engine),
         per_frame={} if is_pooled else first.columns,
     )
+
+
+def _renumbered(measured: MeasuredClip, numbers: dict[str, int]) -> MeasuredClip:
+    """Number the classes of a clip by their names, so that clips with different tables can be pooled."""
+    new = {class_: numbers.setdefault(name, len(numbers)) for class_, name in measured.class_names.items()}
+    tallies = {key: tally.renumbered(new) if isinstance(tally, MeanIou) else tally for key, tally in measured.tallies.items()}
+    return replace(measured, tallies=tallies, class_names={new[class_]: name for class_, name in measured.class_names.items()})
 
 
 def _finite(value: float) -> float | None:

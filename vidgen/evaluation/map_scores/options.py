@@ -13,7 +13,7 @@ from vidgen.evaluation.catalog import named_metrics
 
 if TYPE_CHECKING:
     from vidgen.media.arrays import ValueRange
-    from vidgen.media.maps import MapKind
+    from vidgen.media.layers import MapKind
 
 
 class MapMetric(NamedTuple):
@@ -76,12 +76,14 @@ class MapOptions:
         flow, flow_weights, fast: the engine that estimates the flow.
         flow_files: a folder with a .flo file for each pair of frames, from the earlier into the later, to use instead.
         backward_flow_files: the same from the later into the earlier, for `opw_nvds`.
-        labels: the label table of the maps and the truth, if their values are not simply classes.
+        labels: the label table of the maps, and of a truth that has none. With "ids", the stored values are compared as they are.
+        target_encoding: that of the truth.
         depth_scale: the steps per meter of depth in whole numbers, such as 1000 for millimeters.
         max_depth: true depth from here on is left out of the alignment. By default, all of it counts.
         valid_masks: masks of the pixels that count in `opw`, `rtc`, `tcc` and `tae`.
         cameras: an .npz file with `intrinsics` [3,3] or [T,3,3] and `poses` [T,4,4], from camera to world, for `tae`.
-        assumed_fps: the frame rate of maps and footage that state none.
+        fps, assumed_fps: the frame rate of maps and footage that state none.
+        allow_truncated: use the readable frames of a damaged video.
         value_range: the values of black and white of footage in floats.
         fail_if, fail_on_findings: as in `vidgen.evaluate`.
         fail_on_melting: is refused, since a gate whose check cannot run must not pass.
@@ -97,11 +99,14 @@ class MapOptions:
     flow_files: str | Path | None = None
     backward_flow_files: str | Path | None = None
     labels: str | None = None
+    target_encoding: str | None = None
     depth_scale: float | None = None
     max_depth: float | None = None
     valid_masks: Any = None
     cameras: str | Path | None = None
+    fps: Fraction | float | str | None = None
     assumed_fps: Fraction | float | None = None
+    allow_truncated: bool = False
     value_range: ValueRange | None = None
     fail_if: Sequence[str] = ()
     fail_on_findings: bool = False

@@ -2,6 +2,7 @@
 
 import math
 from collections import Counter
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 import numpy as np
@@ -66,6 +67,14 @@ class MeanIou:
         own = MeanIou(count_classes(reference[reference == other]), count_classes(reference), count_classes(other), 1)
         self.pool(own)
         return own.value
+
+    def renumbered(self, numbers: Mapping[int, int]) -> MeanIou:
+        """Return the same counts for other numbers of the classes."""
+        result = MeanIou(count=self.count)
+        for new, old in ((result.shared, self.shared), (result.in_reference, self.in_reference), (result.in_other, self.in_other)):
+            for class_, count in old.items():
+                new[numbers.get(class_, IGNORED)] += count
+        return result
 
     def by_class(self) -> dict[int, float]:
         """Return the IoU of each class."""

@@ -16,9 +16,18 @@ pytestmark = [pytest.mark.long, pytest.mark.skipif(shutil.which("ffprobe") is No
 
 HDR10 = "log-level=none:master-display=G(13250,34500)B(7500,3000)R(34000,16000)WP(15635,16450)L(10000000,1):max-cll=1000,400"
 VIDEOS = {
-    "MPEG-2": ("-c:v mpeg2video -q 1 -flags +ildct -top 1 -vf setsar=16/15 -aspect 4:3 -timecode 10:00:00:00 -f mov", "out.mov"),
-    "ProRes": ("-c:v prores_ks -pix_fmt yuv422p10le -flags +ildct -top 0 -vf setsar=2 -timecode 09:59:59:23 -f mov", "out.mov"),
-    "HDR10": (f"-c:v libx265 -pix_fmt yuv420p10le -color_trc smpte2084 -color_primaries 9 -x265-params {HDR10} -f mp4", "out.mp4"),
+    "MPEG-2": (
+        "-c:v mpeg2video -q 1 -flags +ildct -vf setfield=tff,setsar=16/15 -aspect 4:3 -timecode 10:00:00:00 -f mov",
+        "out.mov",
+    ),
+    "ProRes": (
+        "-c:v prores_ks -pix_fmt yuv422p10le -flags +ildct -vf setfield=bff,setsar=2 -timecode 09:59:59:23 -f mov",
+        "out.mov",
+    ),
+    "HDR10": (
+        f"-c:v libx265 -pix_fmt yuv420p10le -vf setparams=color_trc=16:color_primaries=9 -x265-params {HDR10} -f mp4",
+        "out.mp4",
+    ),
     "3D": ("-pix_fmt yuv420p -metadata:s:v stereo_mode=left_right -f matroska", "out.mkv"),
     "raw H.264": ("-pix_fmt yuv420p -vf setsar=4/3 -f h264", "out.mkv"),
 }

@@ -159,6 +159,12 @@ def test_an_alpha_that_is_opaque_at_first_is_the_matte():
     assert np.array_equal(list(open_maps(write_frames(Path("cutout"), frames), "matte")), alpha)
 
 
+@pytest.mark.parametrize("alpha", [0, 255])
+def test_an_alpha_that_never_changes_leaves_the_matte_to_the_gray(alpha):
+    frames = np.uint8(np.concatenate([in_rgb(255 * ALPHA), np.full((*ALPHA.shape, 1), alpha)], axis=3))
+    assert np.array_equal(list(open_maps(write_frames(Path("mattes"), frames), "matte")), ALPHA)
+
+
 def test_logits_stay_logits_and_a_range_with_two_readings_is_refused(run):
     logits = 24 * ALPHA - 12
     logits[4, 5:15, 5:15] = 12
@@ -285,3 +291,10 @@ def test_truncated_maps_are_scored_on_request_but_pass_no_gate():
     report = evaluate_maps("cut.mkv", kind="matte", target="whole.mkv", allow_truncated=True, fail_if=["mad>1"])
     assert report["mad"] == 0
     assert "truncated" in report.unchecked[0]
+
+
+def test_maps_of_every_third_frame_meet_the_files_with_their_numbers():
+    Path("maps").mkdir()
+    for index in (1, 4, 7):
+        np.save(f"maps/{index}.npy", CLASSES[index])
+    assert evaluate_maps("maps", kind="labels", target=write_frames(Path("truth"), CLASSES))["miou"] == 1

@@ -1,6 +1,7 @@
 """Maps in NumPy's files, as programs save the predictions of a network."""
 
 import io
+import logging
 import math
 import zipfile
 from collections.abc import Callable, Iterator
@@ -15,6 +16,8 @@ from vidgen.errors import InputError
 from vidgen.media import integrity, paths
 from vidgen.media.layers import Layer
 from vidgen.system import durable
+
+log = logging.getLogger(__name__)
 
 SUFFIXES = (".npy", ".npz")
 _MAX_UNPACKED_BYTES = 2 << 30
@@ -177,8 +180,8 @@ def writing(path: Path, suffix: str, count: int, layer: Layer, original: Path | 
                     sides = iter(shape)
                     shape = tuple(1 if side == 1 else next(sides) for side in like.shape)
                 if archive is not None:
-                    if like is not None and like.entry and like.shape == shape:
-                        _copy_other_arrays(like, archive)
+                    if like is not None and like.entry:
+                        _copy_other_arrays(like, archive, is_cut=like.shape != shape)
                     stream = opened.enter_context(archive.open(name, "w", force_zip64=True))
                 np.lib.format.write_array_header_1_0(stream, {"descr": pixels.dtype.str, "fortran_order": False, "shape": shape})
             stream.write(pixels.tobytes())
@@ -186,10 +189,12 @@ def writing(path: Path, suffix: str, count: int, layer: Layer, original: Path | 
         yield add
 
 
-def _copy_other_arrays(stored: Stored, archive: zipfile.ZipFile) -> None:
+def _copy_other_arrays(stored: Stored, archive: zipfile.ZipFile, *, is_cut: bool) -> None:
     with zipfile.ZipFile(stored.path) as original:
         entries = [entry for entry in original.namelist() if entry != stored.entry]
-    for entry in entries:
+    if is_cut and entries:
+        log.warning("%s: a part of its maps is written without its %s", paths.display(stored.path), paths.few(entries))
+    for entry in () if is_cut else entries:
         with archive.open(entry, "w", force_zip64=True) as copy:
             copy.writelines(_content(stored.path, entry))
 

@@ -21,9 +21,8 @@ from vidgen.system import durable
 _EXACT_VIDEOS = (".mkv", ".mov")
 
 
-def own_suffix(maps: Maps) -> str:
+def own_suffix(source: FrameSource) -> str:
     """Return the suffix of the format in which some maps came, or `FOLDER`."""
-    source = maps.source
     suffix = source.paths[0].suffix.lower()
     if source.frame_names is not None:
         return FOLDER
@@ -32,7 +31,7 @@ def own_suffix(maps: Maps) -> str:
 
 def default_output(where: str, maps: Maps, mark: str) -> str:
     """Return a free name next to some maps, in their own format."""
-    if (suffix := own_suffix(maps)) != FOLDER:
+    if (suffix := own_suffix(maps.source)) != FOLDER:
         return str(result_beside(where, suffix, mark))
     return f"{result_beside(maps.source.paths[0].parent, '', mark)}/"
 

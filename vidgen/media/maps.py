@@ -27,7 +27,6 @@ import numpy as np
 from vidgen.errors import InputError
 from vidgen.media import decoding, depth, film, images, label_arrays, labels, paths
 from vidgen.media.arrays import RECOGNIZED
-from vidgen.media.clock import SAME_RATE, RetimedSource, need_pairing_by_time
 from vidgen.media.color import BT601, BT709, to_light, to_uint8
 from vidgen.media.frames import (
     FOLDER_FRAME_RATE,
@@ -55,7 +54,6 @@ from vidgen.media.label_images import (
 from vidgen.media.label_recognition import recognize, sample_frames, table_beside
 from vidgen.media.labels import IGNORED, LabelTable
 from vidgen.media.layers import NOUNS, Layer, MapKind, UnclearLayerError
-from vidgen.media.partners import check_numbers, describe_size
 from vidgen.media.sampling import spread_over
 from vidgen.media.sky import Sky, find_sky
 
@@ -76,7 +74,6 @@ _MAX_HIDDEN_SHARE, _SAME_PICTURE = 0.01, 0.05
 """Of the transparent pixels of a cutout, which may glow; and of white, by which it may differ from its footage."""
 _MIN_HOLE_SHARE, _MAX_ROUGHNESS = 0.001, 1e-4
 """Of a depth map: the outlines of its holes; and of its range, the median bend from pixel to pixel, which noise exceeds."""
-_MIN_PANEL_RATIO = 1.95
 
 
 class Maps(ABC):
@@ -344,18 +341,17 @@ class Mattes(Maps):
 
     def _survey(self, full: float | None, may_have_alpha: bool) -> tuple[float, float, float]:
         """Find out whether alpha is the matte. Return the least and the greatest of its levels, and the strongest tint."""
-        ranges, tint = {False: (0.0, 0.0), True: (0.0, 0.0)}, 0.0
+        gray, alpha, tint = (math.inf, -math.inf), (math.inf, -math.inf), 0.0
         for frame in self.source:
-            pixels = np.nan_to_num(np.atleast_3d(frame.pixels), posinf=0, neginf=0)
+            pixels = np.atleast_3d(frame.pixels if full else np.nan_to_num(frame.pixels, posinf=0, neginf=0))
             tint = max(tint, float(np.ptp(pixels[::4, ::4, :3].astype(np.float32), axis=2).mean()))
-            for is_alpha in (False, True)[: 1 + (pixels.shape[2] == 4)]:
-                levels = pixels[..., 3 * is_alpha]
-                low, high = float(levels.min()), float(levels.max())
-                ranges[is_alpha] = min(ranges[is_alpha][0], low), max(ranges[is_alpha][1], high)
-                self.is_cutout |= is_alpha and low < 0.998 * (high or 1)
-            if full and ranges[self.is_cutout][1] > full / 256 + 1 and (self.is_cutout or not may_have_alpha):
+            gray = _widened(gray, pixels[..., 0])
+            alpha = _widened(alpha, pixels[..., 3] if pixels.shape[2] == 4 else np.array(full or 1))
+            self.is_cutout = alpha[1] - alpha[0] > alpha[1] / 500  # a video may state opaque a little lower
+            lowest, highest = alpha if self.is_cutout else gray
+            if full and highest > full / 256 + 1 and (self.is_cutout or not may_have_alpha):
                 break  # later frames cannot change the meaning of whole numbers
-        return *ranges[self.is_cutout], tint
+        return lowest, highest, tint
 
     def values(self, frame: Frame) -> np.ndarray:
         pixels = np.atleast_3d(frame.pixels)
@@ -395,6 +391,10 @@ class Mattes(Maps):
 
     def picture(self, frame: Frame) -> np.ndarray:
         return cv2.cvtColor(_cast(255 * self.values(frame), np.dtype(np.uint8)), cv2.COLOR_GRAY2RGB)
+
+
+def _widened(extremes: tuple[float, float], levels: np.ndarray) -> tuple[float, float]:
+    return min(extremes[0], float(levels.min())), max(extremes[1], float(levels.max()))
 
 
 def _three_channels(pixels: np.ndarray) -> np.ndarray:
@@ -459,8 +459,9 @@ def open_maps(
                 raise
             return _only_matte(os.fspath(where), error, options)
         if allow_truncated and (num_whole := sum(1 for _ in source)) < source.count():  # exact frames end at damage
-            options["end"] = f"{source.num_before + num_whole}f"
+            damage, options["end"] = source.damage, f"{source.num_before + num_whole}f"
             source = open_source(where, maps=kind, **options)
+            source.damage = damage
     elif kind == "labels":
         source = RECOGNIZED.open(where, name, are_labels=True, frame_rate=frame_rate)
     else:
@@ -569,53 +570,6 @@ def _is_relit(source: FrameSource) -> bool:
         if (is_new & is_near).mean() > _MIN_RECURRING_SHARE and ids_in_channels(after) is None:
             return True
     return False
-
-
-def paired(maps: FrameSource, other: FrameSource, role: str) -> FrameSource:
-    """Return the frames of their footage or truth that some maps belong to: one for each, by time if their rates differ.
-
-    They may have another size.
-
-    Raises:
-        InputError: the two differ in length, in the numbers of their files, or in orientation.
-    """
-    _check_shapes(maps, other, role)
-    counts, rates = (maps.count(), other.count()), (maps.frame_rate, other.frame_rate)
-    is_by_time = need_pairing_by_time([maps, other]) and rates[0] <= rates[1] and not maps.has_variable_rate()
-    most_spare = math.inf if maps.damage else 1
-    if (is_by_time or maps.damage) and 0 <= RetimedSource(other, rates[0]).count() - counts[0] <= most_spare:
-        return RetimedSource(other, rates[0], counts[0])
-    wholes = {clip.num_before + clip.count() + clip.num_after for clip in (maps, other)}
-    if maps.has_clock and other.has_clock and abs(rates[0] / rates[1] - 1) > SAME_RATE and len({*counts}) + len(wholes) > 2:
-        lengths = [f"{count} frames at {float(rate):.4g} fps" for count, rate in zip(counts, rates, strict=True)]
-        hint = "cut both by time, as in NAME[0s:2s]" if rates[0] < rates[1] else f"give the {role} at the rate of the maps"
-        raise InputError(f"{maps.name}: has {lengths[0]}, but the {role} {other.name} has {lengths[1]}", hint=hint)
-    if counts[0] != counts[1]:
-        lacking = f"{abs(counts[0] - counts[1])} {'maps' if counts[0] < counts[1] else f'frames of the {role}'} are missing"
-        hint = f"if they belong to the first frames, cut both to those, as in NAME[:{min(counts)}]"
-        if not maps.has_clock and other.has_clock and (stride := round(counts[1] / counts[0])) > 1:
-            hint += f"; if they are spread over the clip, give their rate, as in `fps` {float(rates[1] / stride):.5g}"
-        raise InputError(
-            f"{maps.name}: has {counts[0]} maps, but the {role} {other.name} has {counts[1]} frames; {lacking}", hint=hint
-        )
-    if len(maps.paths) == len(other.paths) > 1:
-        check_numbers([maps, other])
-    return other
-
-
-def _check_shapes(maps: FrameSource, other: FrameSource, role: str) -> None:
-    if maps.count() != other.count() == maps.size[1] and any(map(label_arrays.is_array, maps.paths)):
-        raise InputError(f"{maps.name}: seems to be [H,W,T]; expected [T,H,W]", hint="save it with the frames as its first axis")
-    height, width = maps.size
-    sizes = f"{maps.name}: is {describe_size(maps.size)}, but the {role} {other.name} is {describe_size(other.size)}"
-    ratios = [width * size[0] / (height * size[1]) for size in (other.size, other.displayed_size)]
-    is_turned = (height - width) * (other.size[0] - other.size[1]) < 0
-    is_panel = height != width and all(max(ratio, 1 / ratio) >= _MIN_PANEL_RATIO for ratio in ratios)
-    if is_panel and (not is_turned or height == other.size[0] or width == other.size[1]):
-        hint = "save the maps alone, without the footage beside them"
-        raise InputError(f"{sizes}; it seems to show several pictures side by side", hint=hint)
-    if is_turned:
-        raise InputError(f"{sizes}; one of them is turned", hint="save the maps upright")
 
 
 def resized(values: np.ndarray, size: tuple[int, ...]) -> np.ndarray:

@@ -1,5 +1,6 @@
 """Sources that are read side by side, such as frames and their label maps: their checks, and their common time, shape and color."""
 
+import math
 from collections.abc import Mapping, Sequence
 from fractions import Fraction
 from pathlib import Path
@@ -9,8 +10,8 @@ import cv2
 import numpy as np
 
 from vidgen.errors import InputError
-from vidgen.media import images, paths
-from vidgen.media.clock import RetimedSource, constant_rates, need_pairing_by_time
+from vidgen.media import images, label_arrays, paths
+from vidgen.media.clock import SAME_RATE, RetimedSource, constant_rates, need_pairing_by_time
 from vidgen.media.color import BT601, BT709
 from vidgen.media.frames import FrameSource, ImageSource, MappedSource, VideoSource
 from vidgen.media.numbering import check_same_numbers
@@ -22,6 +23,8 @@ _THUMBNAIL, _LATER_FRAME = (64, 64), 12
 _SAME_DECIBELS = 54
 """From this PSNR on, a frame has too little color to tell two matrices apart."""
 _CLEARLY_LESS = 0.5
+_MIN_PANEL_RATIO = 1.95
+"""Maps that are so much wider or higher than the shape of their footage show more than themselves."""
 
 
 def check_partners(sources: Sequence[FrameSource]) -> None:
@@ -81,6 +84,63 @@ def in_step(clips: Sequence[FrameSource]) -> list[FrameSource]:
     fps = min(constant_rates(clips))
     counts = [RetimedSource(clip, fps).count() for clip in clips]
     return list(clips) if max(counts) - min(counts) > 1 else [RetimedSource(clip, fps, min(counts)) for clip in clips]
+
+
+def paired(maps: FrameSource, other: FrameSource, role: str) -> FrameSource:
+    """Return the frames of their footage or truth that some maps belong to: one for each, by time, or by the numbers of files.
+
+    They may have another size.
+
+    Raises:
+        InputError: the two differ in length, in the numbers of their files, or in orientation.
+    """
+    _check_shapes(maps, other, role)
+    counts, rates = (maps.count(), other.count()), (maps.frame_rate, other.frame_rate)
+    is_by_time = need_pairing_by_time([maps, other]) and rates[0] <= rates[1] and not maps.has_variable_rate()
+    most_spare = math.inf if maps.damage else 1
+    if (is_by_time or maps.damage) and 0 <= RetimedSource(other, rates[0]).count() - counts[0] <= most_spare:
+        return RetimedSource(other, rates[0], counts[0])
+    if counts[0] < counts[1] and isinstance(other, ImageSource) and (chosen := _by_numbers(maps, other)):
+        return chosen
+    wholes = {clip.num_before + clip.count() + clip.num_after for clip in (maps, other)}
+    if maps.has_clock and other.has_clock and abs(rates[0] / rates[1] - 1) > SAME_RATE and len({*counts}) + len(wholes) > 2:
+        lengths = [f"{count} frames at {float(rate):.4g} fps" for count, rate in zip(counts, rates, strict=True)]
+        hint = "cut both by time, as in NAME[0s:2s]" if rates[0] < rates[1] else f"give the {role} at the rate of the maps"
+        raise InputError(f"{maps.name}: has {lengths[0]}, but the {role} {other.name} has {lengths[1]}", hint=hint)
+    if counts[0] != counts[1]:
+        lacking = f"{abs(counts[0] - counts[1])} {'maps' if counts[0] < counts[1] else f'frames of the {role}'} are missing"
+        hint = f"if they belong to the first frames, cut both to those, as in NAME[:{min(counts)}]"
+        if not maps.has_clock and other.has_clock and (stride := round(counts[1] / counts[0])) > 1:
+            hint += f"; if they are spread over the clip, give their rate, as in `fps` {float(rates[1] / stride):.5g}"
+        raise InputError(
+            f"{maps.name}: has {counts[0]} maps, but the {role} {other.name} has {counts[1]} frames; {lacking}", hint=hint
+        )
+    if len(maps.paths) == len(other.paths) > 1:
+        check_numbers([maps, other])
+    return other
+
+
+def _by_numbers(maps: FrameSource, other: ImageSource) -> FrameSource | None:
+    """Choose the files with the numbers of maps that skip some, as when every fifth frame is labeled."""
+    numbers, files = paths.frame_numbers(maps.paths), dict(zip(paths.frame_numbers(other.paths) or (), other.paths, strict=False))
+    if not numbers or numbers[-1] - numbers[0] < len(numbers) or not files.keys() >= {*numbers}:
+        return None
+    return ImageSource(other.name, [files[number] for number in numbers], other.kind, paths.Cut(), maps.frame_rate, other.layer)
+
+
+def _check_shapes(maps: FrameSource, other: FrameSource, role: str) -> None:
+    if maps.count() != other.count() == maps.size[1] and any(map(label_arrays.is_array, maps.paths)):
+        raise InputError(f"{maps.name}: seems to be [H,W,T]; expected [T,H,W]", hint="save it with the frames as its first axis")
+    height, width = maps.size
+    sizes = f"{maps.name}: is {describe_size(maps.size)}, but the {role} {other.name} is {describe_size(other.size)}"
+    ratios = [width * size[0] / (height * size[1]) for size in (other.size, other.displayed_size)]
+    is_turned = (height - width) * (other.size[0] - other.size[1]) < 0
+    is_panel = height != width and all(max(ratio, 1 / ratio) >= _MIN_PANEL_RATIO for ratio in ratios)
+    if is_panel and (not is_turned or height == other.size[0] or width == other.size[1]):
+        hint = "save the maps alone, without the footage beside them"
+        raise InputError(f"{sizes}; it seems to show several pictures side by side", hint=hint)
+    if is_turned:
+        raise InputError(f"{sizes}; one of them is turned", hint="save the maps upright")
 
 
 class ResampledSource(MappedSource):

@@ -5,6 +5,7 @@ import tracemalloc
 from fractions import Fraction
 from pathlib import Path
 
+import av
 import cv2
 import numpy as np
 import OpenImageIO
@@ -231,3 +232,27 @@ def test_footage_with_masks_in_its_folder_is_footage():
     for index, ids in enumerate(IDS):
         cv2.imwrite(f"footage/{index:03d}_mask.png", ids)
     assert not are_label_maps("footage")
+
+
+def test_the_maps_before_some_damage_are_steadied_on_request(capsys):
+    ffv1("maps.mkv", IDS)
+    with av.open("maps.mkv") as file:
+        position = [packet.pos for packet in file.demux()][4]
+    content = bytearray(Path("maps.mkv").read_bytes())
+    content[position + 20] ^= 255
+    Path("maps.mkv").write_bytes(content)
+    out = deflicker(capsys, "maps.mkv", "--kind", "labels", "--allow-truncated", "--threads", "1")  # threads read ahead
+    steady = np.array(list(open_maps(out, "labels")))
+    assert len(steady) == 4
+    assert (steady == IDS[:4]).mean() > 0.99
+
+
+def test_a_batch_takes_the_named_array_of_each_clip(capsys):
+    Path("maps").mkdir()
+    for name in "ab":
+        write_frames(Path("clips", name), FOOTAGE)
+        np.savez(f"maps/{name}.npz", left=SPOILED, right=SPOILED)
+    assert cli.main(["deflicker", "maps[left]", "--kind", "labels", "--source", "clips", "-o", "steady"]) == 0, (
+        capsys.readouterr().err
+    )
+    assert stored("steady/b.npz") == {"left": (np.uint8, IDS.tolist()), "right": (np.uint8, SPOILED.tolist())}

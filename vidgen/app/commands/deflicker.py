@@ -66,12 +66,16 @@ class Deflicker(FootageTask, KindTask):
 
     def fitting_suffix(self, clip: str) -> str | None:
         """Maps keep their own format in a batch too."""
+        from vidgen.media.frames import open_source
+        from vidgen.media.layers import UnclearLayerError
         from vidgen.media.map_writing import own_suffix
-        from vidgen.media.maps import are_label_maps, open_maps
+        from vidgen.media.maps import are_label_maps
 
         kind = self.map_kind or ("labels" if self.kind is None and not clip.endswith(".mp4") and are_label_maps(clip) else None)
         try:
-            return super().fitting_suffix(clip) if kind is None else own_suffix(open_maps(clip, kind))
+            return super().fitting_suffix(clip) if kind is None else own_suffix(open_source(clip, maps=kind))
+        except UnclearLayerError:  # the clip comes without the name of its layer
+            return ".npz" if clip.lower().endswith(".npz") else "/"
         except InputError:  # it fails in its turn
             return None
 
@@ -114,7 +118,8 @@ class Deflicker(FootageTask, KindTask):
         """Open the maps and their footage, whose frame rate they take if they have none."""
         from vidgen.media.frames import folder_rate, open_source
         from vidgen.media.layers import NOUNS
-        from vidgen.media.maps import open_maps, paired
+        from vidgen.media.maps import open_maps
+        from vidgen.media.partners import paired
 
         if self.source is None:
             hint = "if they are flat pictures, such as a cartoon, add `kind` pictures" if kind == "labels" else None

@@ -22,7 +22,7 @@ def steadied(maps: Maps, footage: FrameSource, strength: float = 1) -> Iterator[
     """Return the steadied `values` of some maps, which are computed as they are taken.
 
     Args:
-        footage: with one frame for each; see `vidgen.media.maps.paired`.
+        footage: with one frame for each; see `vidgen.media.partners.paired`.
         strength: from 0, which changes nothing, to 1.
 
     Raises:

@@ -22,7 +22,8 @@ from vidgen.media.arrays import ArrayFormat
 from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource, open_source
 from vidgen.media.imaging.motion import reduced, resized_flow, warp
 from vidgen.media.label_recognition import has_names, table_beside
-from vidgen.media.maps import DepthMaps, LabelMaps, Maps, open_maps, paired, resized
+from vidgen.media.maps import DepthMaps, LabelMaps, Maps, open_maps, resized
+from vidgen.media.partners import paired
 
 _FLOW_HEIGHTS = 288, 540
 """Flow is estimated at the height of the maps, but within these, and never above that of the footage."""

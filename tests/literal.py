@@ -59,18 +59,11 @@ def pictures(name: str, *shape: int) -> Tensor:
 # -- the translators -------------------------------------------------------------------------------------------------------
 
 
-class MotionByColor(nn.Module):
-    """A flow estimator whose answer is known: six pixels per unit of difference in red and green."""
-
-    def forward(self, current: Tensor, previous: Tensor) -> Tensor:
-        return 6 * (current[:, :2] - previous[:, :2])
-
-
 def pretrained_networks() -> Any:
-    """The pretrained networks that losses use: a narrow VGG-19 and a flow estimator."""
+    """The pretrained networks that losses use: a narrow VGG-19."""
     perceptual = Vgg19Features(width_divisor=16)
     fill(perceptual, "vgg19")
-    return {"flow": MotionByColor(), "vgg19": perceptual}
+    return {"vgg19": perceptual}
 
 
 def perceptual_features(networks: Any, images: Tensor) -> list[Tensor]:

@@ -214,10 +214,8 @@ def _vid2vid_formulas(translator: Any, num_scales: int, batch: Any, rolled: Any,
             continue
         stacks: dict[str, list[Tensor]] = {"fake": [], "real": []}
         for first, second, third in windows:
-            if scale == 0:
-                flows = [batch.flow[0, frame + batch.primer_frames] for frame in (second, third)]
-            else:
-                flows = [6 * (target[later, :2] - target[earlier, :2]) for later, earlier in ((second, first), (third, second))]
+            steps = batch.flow[0, batch.primer_frames :]
+            flows = [_chained(steps, later, earlier) for later, earlier in ((second, first), (third, second))]
             for name, frames in (("fake", generated), ("real", target)):
                 moving = [value / 20 for value in flows]
                 stacks[name].append(torch.cat([frames[first], frames[second], frames[third], *moving]))
@@ -231,6 +229,14 @@ def _vid2vid_formulas(translator: Any, num_scales: int, batch: Any, rolled: Any,
             f"temporal_discriminator_{scale}_fake": 0.5 * _least_squares(of_fake, 0),
         }
     return losses
+
+
+def _chained(steps: Tensor, later: int, earlier: int) -> Tensor:
+    """The flow [2,H,W] of one frame into an earlier one, from those of each frame into the one before."""
+    flow = steps[later]
+    for frame in range(later - 1, earlier, -1):
+        flow = flow + _warp(steps[frame][None], flow[None])[0]
+    return flow
 
 
 def _region_crops(labels: Tensor, pictures: Tensor) -> Tensor:

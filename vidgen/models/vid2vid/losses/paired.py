@@ -6,11 +6,14 @@ features (`Config.features`) are not in the original.
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import reduce
+from itertools import pairwise
 from typing import Literal
 
 import torch
 from torch import Tensor
 
+from flow.warp import compose
 from vidgen.models.networks.adversary import Adversary
 from vidgen.models.networks.discriminators import MultiscaleDiscriminator
 from vidgen.models.networks.encoding import encode, fold_time
@@ -85,7 +88,7 @@ class VideoLosses:
             losses |= self._region.generator_losses([fake], truth, factor=factor)
         for scale in range(len(self.of_motion)):
             if factor and self.windows(scale, batch):
-                fake, truth = self.motion_inputs(scale, batch, output, networks)
+                fake, truth = self.motion_inputs(scale, batch, output)
                 losses |= self._motion(scale).generator_losses([fake], truth, num_scales=num_scales, factor=factor)
         return losses
 
@@ -103,7 +106,7 @@ class VideoLosses:
             case "region":
                 fake, real = self._region_inputs(batch, output)
                 return self._region.discriminator_losses([fake], real, accuracies=output.accuracies)
-        fake, real = self.motion_inputs(phase.scale, batch, output, networks)
+        fake, real = self.motion_inputs(phase.scale, batch, output)
         return self._motion(phase.scale).discriminator_losses([fake], real, num_scales=num_scales, accuracies=output.accuracies)
 
     # -- the games ----------------------------------------------------------------------------------------------------
@@ -205,7 +208,7 @@ class VideoLosses:
             mode=discriminating.temporal_windows,
         )
 
-    def motion_inputs(self, scale: int, batch: Batch, output: Output, networks: Networks) -> tuple[Tensor, Tensor]:
+    def motion_inputs(self, scale: int, batch: Batch, output: Output) -> tuple[Tensor, Tensor]:
         """Generated and real windows [N, 3*tD + 2*(tD-1), H, W]; both carry the same reference flows, divided by 20."""
         windows = self.windows(scale, batch)
         real = batch.target[:, batch.primer_frames :]
@@ -213,21 +216,17 @@ class VideoLosses:
         forgotten = batch.stop - batch.primer_frames - generated.shape[1]
         inputs: tuple[list[Tensor], list[Tensor]] = ([], [])
         for window in windows:
-            flows = _window_flows(window, scale, batch, real, networks) / FLOW_SCALE
-            for collected, frames in zip(
-                inputs, (generated[:, [frame - forgotten for frame in window]], real[:, list(window)]), strict=True
-            ):
-                collected.append(torch.cat([frames.flatten(1, 2), flows], dim=1))
+            flows = _window_flows(window, batch) / FLOW_SCALE
+            for collected, frames, first in zip(inputs, (generated, real), (forgotten, 0), strict=True):
+                collected.append(torch.cat([*(frames[:, frame - first] for frame in window), flows], dim=1))
         return torch.cat(inputs[0]), torch.cat(inputs[1])
 
 
-def _window_flows(window: tuple[int, ...], scale: int, batch: Batch, real: Tensor, networks: Networks) -> Tensor:
-    """Reference flows between the frames of a window, [B, 2*(tD-1), H, W]: known ones at stride 1, else estimated anew."""
-    if scale == 0 and batch.flow is not None:
-        return batch.flow[:, [frame + batch.primer_frames for frame in window[1:]]].flatten(1, 2)
-    later, earlier = real[:, list(window[1:])], real[:, list(window[:-1])]
-    flow: Tensor = networks["flow"](later.flatten(0, 1), earlier.flatten(0, 1))
-    return flow.unflatten(0, later.shape[:2]).flatten(1, 2)
+def _window_flows(window: tuple[int, ...], batch: Batch) -> Tensor:
+    """Reference flows between the frames of a window, [B, 2*(tD-1), H, W]. Those over several frames are chained."""
+    assert batch.flow is not None
+    steps = batch.flow[:, batch.primer_frames :].unbind(1)
+    return torch.cat([reduce(compose, steps[later:earlier:-1]) for earlier, later in pairwise(window)], dim=1)
 
 
 def _start_of_square(places: list[int], side: int, length: int) -> int:

@@ -8,11 +8,14 @@ al., "Muon is Scalable for LLM Training", 2025, section 2.2 (the factor that let
 on the matrix of scalar products instead of the kernel, with the same result in a fraction of the time.
 """
 
+import inspect
+from collections import defaultdict
 from collections.abc import Callable, Iterable
 from typing import Any
 
 import torch
 from torch import Tensor
+from torch.optim.adam import adam
 
 MOMENTUM = 0.95
 STEP_SIZE = 0.2
@@ -23,23 +26,24 @@ SMALLEST_SIDE = 24
 _COEFFICIENTS = (3.4445, -4.7750, 2.0315)
 _NUM_ITERATIONS = 5
 _EPSILON = 1e-8
+_adam = inspect.unwrap(adam)
+"""Without the wrapper that imports PyTorch's compiler."""
 
 
-def orthogonalized(matrix: Tensor) -> Tensor:
-    """The matrix [M,N] with its singular values brought near 1 (0.68 to 1.14; those below 1/1000 of the norm stay smaller)."""
-    tall = matrix.shape[0] > matrix.shape[1]
-    wide = matrix.t() if tall else matrix
-    wide = wide / (wide.norm() + _EPSILON)
+def orthogonalized(matrices: Tensor) -> Tensor:
+    """Matrices [...,M,N] with their singular values brought near 1 (0.68 to 1.14; those below 1/1000 of the norm stay smaller)."""
+    tall = matrices.shape[-2] > matrices.shape[-1]
+    wide = matrices.mT if tall else matrices
+    wide = wide / (wide.norm(dim=(-2, -1), keepdim=True) + _EPSILON)
     linear, cubic, quintic = _COEFFICIENTS
-    products = wide @ wide.t()
-    factor = change = torch.eye(len(products), device=wide.device, dtype=wide.dtype)
+    factor = change = products = wide @ wide.mT
     for iteration in range(_NUM_ITERATIONS):
         products = change @ products @ change if iteration else products
-        change = torch.addmm(products, products, products, beta=cubic, alpha=quintic)
-        change.diagonal().add_(linear)
+        change = (products @ products).mul_(quintic).add_(products, alpha=cubic)
+        change.diagonal(dim1=-2, dim2=-1).add_(linear)
         factor = change @ factor if iteration else change
     wide = factor @ wide
-    return wide.t() if tall else wide
+    return wide.mT if tall else wide
 
 
 def is_kernel(parameter: Tensor, smallest_side: int = SMALLEST_SIDE) -> bool:
@@ -56,7 +60,12 @@ class Muon(torch.optim.Optimizer):
         betas: of Adam.
         momentum: of the kernels.
         smallest_side: kernels with fewer inputs or outputs are trained with Adam.
+
+    Attributes:
+        found_inf: as for torch's fused optimizers, a tensor that is 1 if the step is to change nothing, and otherwise 0.
     """
+
+    found_inf: Tensor | None = None
 
     def __init__(
         self,
@@ -66,7 +75,7 @@ class Muon(torch.optim.Optimizer):
         momentum: float = MOMENTUM,
         smallest_side: int | None = None,
     ) -> None:
-        super().__init__(parameters, {"lr": lr, "betas": betas, "momentum": momentum})
+        super().__init__(parameters, {"lr": lr, "betas": betas, "momentum": momentum, "fused": True})
         self._smallest_side = smallest_side or SMALLEST_SIDE
 
     @torch.no_grad()
@@ -79,32 +88,43 @@ class Muon(torch.optim.Optimizer):
         if closure is not None:
             raise ValueError("Muon does not support closures")
         for group in self.param_groups:
+            kernels: dict[torch.Size, list[Tensor]] = defaultdict(list)
+            others: list[Tensor] = []
             for parameter in group["params"]:
-                if parameter.grad is None:
-                    continue
-                if is_kernel(parameter, self._smallest_side):
-                    self._orthogonal_step(parameter, group["lr"], group["momentum"])
-                else:
-                    self._adam_step(parameter, group["lr"], group["betas"])
+                if parameter.grad is not None:
+                    (kernels[parameter.shape] if is_kernel(parameter, self._smallest_side) else others).append(parameter)
+            for of_one_shape in kernels.values():
+                self._orthogonal_step(of_one_shape, group["lr"], group["momentum"])
+            self._adam_step(others, group["lr"], group["betas"])
 
-    def _orthogonal_step(self, kernel: Tensor, rate: float, momentum: float) -> None:
-        state, gradient = self.state[kernel], kernel.grad
-        assert gradient is not None
-        if not state:
-            state["exp_avg"] = torch.zeros_like(kernel)
-        average = state["exp_avg"].lerp_(gradient, 1 - momentum)
-        ahead = gradient.lerp(average, momentum).permute(0, 2, 3, 1)  # the order of columns is free, and this one needs no copy
-        step = orthogonalized(ahead.flatten(1).contiguous())
-        kernel.permute(0, 2, 3, 1).sub_(step.reshape(ahead.shape), alpha=rate * STEP_SIZE * max(step.shape) ** 0.5)
+    def _orthogonal_step(self, kernels: list[Tensor], rate: float | Tensor, momentum: float) -> None:
+        """Update kernels of one shape together, which takes a GPU no longer than one."""
+        averages, gradients = self._states(kernels, "exp_avg"), _gradients(kernels)
+        if self.found_inf is not None:  # the momentum and the kernels stay as they are
+            gradients = [torch.where(self.found_inf > 0, *pair) for pair in zip(averages, gradients, strict=True)]
+            rate = rate * (1 - self.found_inf)
+        torch._foreach_lerp_(averages, gradients, 1 - momentum)
+        # The order of columns is free, and this one needs no transposition.
+        ahead = torch.stack([kernel.permute(0, 2, 3, 1) for kernel in torch._foreach_lerp(gradients, averages, momentum)])
+        steps = orthogonalized(ahead.flatten(2))
+        steps = steps.mul_(rate * (STEP_SIZE * max(steps.shape[1:]) ** 0.5)).reshape(ahead.shape)
+        torch._foreach_sub_(kernels, steps.permute(0, 1, 4, 2, 3).unbind())
 
-    def _adam_step(self, parameter: Tensor, rate: float, betas: tuple[float, float]) -> None:
-        state, gradient = self.state[parameter], parameter.grad
-        assert gradient is not None
-        if not state:
-            state |= {"step": torch.tensor(0.0), "exp_avg": torch.zeros_like(parameter), "exp_avg_sq": torch.zeros_like(parameter)}
-        state["step"] += 1
-        count = float(state["step"])
-        mean = state["exp_avg"].lerp_(gradient, 1 - betas[0])
-        square = state["exp_avg_sq"].mul_(betas[1]).addcmul_(gradient, gradient, value=1 - betas[1])
-        deviation = (square / (1 - betas[1] ** count)).sqrt_().add_(_EPSILON)
-        parameter.addcdiv_(mean, deviation, value=-rate / (1 - betas[0] ** count))
+    def _adam_step(self, parameters: list[Tensor], rate: float | Tensor, betas: tuple[float, float]) -> None:
+        for parameter in parameters:
+            if "step" not in self.state[parameter]:
+                self.state[parameter]["step"] = parameter.new_zeros(())
+        means, squares, counts = (self._states(parameters, name) for name in ("exp_avg", "exp_avg_sq", "step"))
+        options: dict[str, Any] = {"beta1": betas[0], "beta2": betas[1], "lr": rate, "eps": _EPSILON, "found_inf": self.found_inf}
+        options |= {"fused": True, "amsgrad": False, "weight_decay": 0.0, "maximize": False}
+        _adam(parameters, _gradients(parameters), means, squares, [], counts, **options)
+
+    def _states(self, parameters: list[Tensor], name: str) -> list[Tensor]:
+        for parameter in parameters:
+            if name not in self.state[parameter]:
+                self.state[parameter][name] = torch.zeros_like(parameter)
+        return [self.state[parameter][name] for parameter in parameters]
+
+
+def _gradients(parameters: list[Tensor]) -> list[Tensor]:
+    return [parameter.grad for parameter in parameters if parameter.grad is not None]

@@ -73,7 +73,9 @@ def empty[Module: nn.Module](build: Callable[[], Module]) -> Module:
 
 def normalized(frames: Tensor, mean: tuple[float, ...], deviation: tuple[float, ...]) -> Tensor:
     """Frames [N,3,H,W] in 0..1, standardized by channel."""
-    return (frames - frames.new_tensor(mean)[:, None, None]) / frames.new_tensor(deviation)[:, None, None]
+    # `new_tensor` would copy from the CPU, which makes a GPU wait, and cannot be part of a CUDA graph.
+    means, deviations = (torch.stack([frames.new_full((1, 1), value) for value in values]) for values in (mean, deviation))
+    return (frames - means) / deviations
 
 
 def patch_layer(tensors: Tensors, name: str, bias: Tensor | None) -> nn.Conv2d:

@@ -69,11 +69,8 @@ class ConditionWindow:
         if not self.foreground_labels:
             return None
         frame = self.planes[:, time]
-        if self.has_ids:
-            is_foreground = [label in self.foreground_labels for label in range(-1, self.num_labels)]
-            table, rows = torch.tensor(is_foreground, dtype=torch.float32, device=frame.device), frame[:, :1].long() + 1
-            return table.index_select(0, rows.flatten()).view_as(rows)
-        return frame[:, list(self.foreground_labels)].sum(1, keepdim=True).clamp(0, 1)
+        planes = [(frame[:, 0] == label if self.has_ids else frame[:, label] > 0) for label in self.foreground_labels]
+        return torch.stack(planes, dim=1).any(1, keepdim=True).float()
 
 
 class WindowModel(Vid2Vid):

@@ -69,7 +69,7 @@ class Dinov2Features(nn.Module):
         cells = self._patches(normalized((images.to(self._token.device) + 1) / 2, IMAGENET_MEAN, IMAGENET_DEVIATION))
         side, size = math.isqrt(self._positions.shape[1] - 1), cells.shape[-2:]
         cells = cells + F.interpolate(self._positions[:, 1:].mT.unflatten(2, (side, side)), size, mode="bicubic")
-        tokens = torch.cat([self._token + self._positions[:, :1], cells.flatten(2).mT], dim=1)
+        tokens = torch.cat([(self._token + self._positions[:, :1]).expand(len(cells), -1, -1), cells.flatten(2).mT], dim=1)
         encoded = []
         for start, stop in pairwise([0, *depths]):
             tokens = self._blocks[start:stop](tokens)

@@ -7,7 +7,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-_IMAGENET_MEAN, _IMAGENET_DEVIATION = (0.485, 0.456, 0.406), (0.229, 0.224, 0.225)
+from vidgen.models.networks.frozen import IMAGENET_DEVIATION, IMAGENET_MEAN, normalized
 
 
 class Vgg19Features(nn.Module):
@@ -31,8 +31,8 @@ class Vgg19Features(nn.Module):
         super().__init__()
         self.features = _convolutions(self._PLAN, width_divisor)
         self.input_normalization = input_normalization
-        self.register_buffer("mean", torch.tensor(_IMAGENET_MEAN).view(1, 3, 1, 1), persistent=False)
-        self.register_buffer("std", torch.tensor(_IMAGENET_DEVIATION).view(1, 3, 1, 1), persistent=False)
+        self.register_buffer("mean", torch.tensor(IMAGENET_MEAN).view(1, 3, 1, 1), persistent=False)
+        self.register_buffer("std", torch.tensor(IMAGENET_DEVIATION).view(1, 3, 1, 1), persistent=False)
         self.requires_grad_(False)
 
     def forward(self, images: Tensor) -> list[Tensor]:
@@ -41,6 +41,27 @@ class Vgg19Features(nn.Module):
         if self.input_normalization == "imagenet":
             x = ((x + 1) / 2 - self.mean) / self.std
         taps = []
+        for index, layer in enumerate(self.features):
+            x = layer(x)
+            if index in self._TAPS:
+                taps.append(x)
+        return taps
+
+
+class Vgg16Features(nn.Module):
+    """relu2_2, relu3_3 and relu4_3 of VGG-16, frozen. Module names are those of torchvision's and timm's `vgg16().features`."""
+
+    CHANNELS, STRIDES = (128, 256, 512), (2, 4, 8)
+    _PLAN = (64, 64, "pool", 128, 128, "pool", 256, 256, 256, "pool", 512, 512, 512)
+    _TAPS = (8, 15, 22)
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.features = _convolutions(self._PLAN, 1)
+
+    def forward(self, images: Tensor) -> list[Tensor]:
+        """[N,3,H,W] in -1..1 -> three feature maps."""
+        x, taps = normalized((images + 1) / 2, IMAGENET_MEAN, IMAGENET_DEVIATION), []
         for index, layer in enumerate(self.features):
             x = layer(x)
             if index in self._TAPS:
@@ -67,8 +88,8 @@ class Vgg19FirstDense(nn.Module):
         super().__init__()
         self.features = _convolutions(self._PLAN, width_divisor)
         self.classifier = nn.Sequential(nn.Linear(512 // width_divisor * (self._SIDE // 32) ** 2, 4096))
-        self.register_buffer("mean", torch.tensor(_IMAGENET_MEAN).view(1, 3, 1, 1), persistent=False)
-        self.register_buffer("std", torch.tensor(_IMAGENET_DEVIATION).view(1, 3, 1, 1), persistent=False)
+        self.register_buffer("mean", torch.tensor(IMAGENET_MEAN).view(1, 3, 1, 1), persistent=False)
+        self.register_buffer("std", torch.tensor(IMAGENET_DEVIATION).view(1, 3, 1, 1), persistent=False)
         self.requires_grad_(False)
 
     def forward(self, images: Tensor) -> Tensor:

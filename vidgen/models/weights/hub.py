@@ -26,6 +26,7 @@ from vidgen.system import durable, progress
 
 if TYPE_CHECKING:
     from vidgen.models.networks.dinov2 import Dinov2Features
+    from vidgen.models.networks.features import Vgg16Features
     from vidgen.models.networks.frozen import Tensors
     from vidgen.models.networks.named_layers import Layers
     from vidgen.models.networks.resnet import ResNetClassifier, ResNetFeatures
@@ -115,6 +116,13 @@ def _build_classifier(folder: Path) -> ResNetClassifier:
     return offload(ResNetClassifier(_tensors(folder)).eval())
 
 
+def _build_vgg16(folder: Path) -> Vgg16Features:
+    from vidgen.models.networks.features import Vgg16Features
+    from vidgen.models.networks.frozen import empty, fill
+
+    return offload(fill(empty(Vgg16Features), _tensors(folder), "VGG-16"))
+
+
 def _build_sam(folder: Path) -> Sam:
     from vidgen.models.weights.sam import Sam
 
@@ -176,6 +184,13 @@ RESNET18 = Network(
     build=_build_resnet,
 )
 CLASSIFIER = Network(RESNET18.repository, RESNET18.revision, RESNET18.checksums, build=_build_classifier)
+VGG16 = Network(
+    "timm/vgg16.tv_in1k",
+    "b8d8aa2dd860af9233c8c67385a8097fd6c35d3f",
+    {WEIGHTS: "57b026918159a6bf9faf8405c3a551903768e7138989d9c6224a14227203fad8"},
+    build=_build_vgg16,
+)
+"""It is large, and only long trainings need it, so it is not among the `NETWORKS` that are downloaded in advance."""
 NETWORKS: dict[str, Network[Any]] = {network.name: network for network in (SAM, DINOV2, OWL_VIT, RESNET18)}
 
 

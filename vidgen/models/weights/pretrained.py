@@ -9,13 +9,15 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 from torch import nn
 
 from vidgen.errors import CheckpointError, ConfigError
 from vidgen.models.networks.efficientnet import EfficientNetFeatures
 from vidgen.models.networks.feature_maps import LITE0, RESNET18
-from vidgen.models.networks.features import Vgg19Features, Vgg19FirstDense
+from vidgen.models.networks.features import Vgg16Features, Vgg19Features, Vgg19FirstDense
+from vidgen.models.networks.frozen import fill
 from vidgen.models.networks.hed import HolisticallyNestedEdges
 from vidgen.models.networks.resnet import ResNetFeatures
 from vidgen.models.weights import hub, lite0
@@ -101,9 +103,21 @@ def load_resnet18(path: Path, sha256: str | None = None) -> ResNetFeatures:
         raise CheckpointError(f"{path}: not ResNet-18 ({error})") from error
 
 
-def _published_resnet18() -> nn.Module:
-    with on_device("cpu"):
-        return hub.load(hub.RESNET18)
+def load_vgg16(path: Path, sha256: str | None = None) -> Vgg16Features:
+    """VGG-16 features from the state dict of timm or torchvision.
+
+    Raises:
+        CheckpointError: the file is missing or is not VGG-16.
+    """
+    return fill(Vgg16Features(), read_state_dict(path, sha256), "VGG-16")
+
+
+def _from_hub(load: Callable[[Path, str | None], nn.Module], about: str, network: hub.Network[Any]) -> Entry:
+    def published() -> nn.Module:
+        with on_device("cpu"):
+            return hub.load(network)
+
+    return Entry(load, about, published, network.checksums[hub.WEIGHTS])
 
 
 def _published_lite0() -> nn.Module:
@@ -135,9 +149,8 @@ CATALOG: dict[str, Entry] = {
         published=_published_lite0,
         sha256=lite0.IDENTITY,
     ),
-    RESNET18: Entry(
-        load_resnet18, "the state dict of ResNet-18", published=_published_resnet18, sha256=hub.RESNET18.checksums[hub.WEIGHTS]
-    ),
+    RESNET18: _from_hub(load_resnet18, "the state dict of ResNet-18", hub.RESNET18),
+    "vgg16": _from_hub(load_vgg16, "the state dict of VGG-16", hub.VGG16),
     "vgg19": Entry(load_vgg19, VGG19_FILE),
     "vgg19_fc1": Entry(load_vgg19_fc1, VGG19_FILE),
 }

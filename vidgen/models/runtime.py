@@ -18,6 +18,8 @@ log = logging.getLogger(__name__)
 
 Precision = Literal["auto", "fp32", "bf16"]
 
+_BF16_CAPABILITY = 8
+"""NVIDIA's Ampere. AMD's GPUs that torch supports state a higher one."""
 _TRIAL_TOLERANCE = 0.02
 """Error of a GPU in the trial, relative to the largest result; GPUs may multiply with 10 bits."""
 
@@ -25,7 +27,7 @@ _TRIAL_TOLERANCE = 0.02
 def bf16_is_fast(device: torch.device) -> bool:
     """Whether the device has hardware support for bf16 (AMX or AVX512-BF16 on CPUs)."""
     if device.type == "cuda":
-        return torch.cuda.is_bf16_supported(including_emulation=False)
+        return torch.cuda.get_device_properties(device).major >= _BF16_CAPABILITY
     if device.type == "cpu":
         return torch.cpu._is_amx_tile_supported() or torch.cpu._is_avx512_bf16_supported()
     return False
@@ -116,7 +118,11 @@ class Runtime:
         return torch.autocast(self.device.type, dtype=torch.bfloat16, enabled=self.use_bf16)
 
     def place(self, tensor: Tensor) -> Tensor:
-        return tensor.to(self.device)
+        return tensor.to(self.device, non_blocking=self.device.type == "cuda")
+
+    def pinned(self, tensor: Tensor) -> Tensor:
+        """Return a tensor in memory from which `place` copies it while the GPU goes on working."""
+        return tensor.pin_memory() if self.device.type == "cuda" and tensor.is_cpu else tensor
 
     def prepare(self, module: nn.Module) -> nn.Module:
         """Move to the device in channels_last layout, which the convolution kernels prefer."""

@@ -4,7 +4,6 @@ import copy
 import math
 from typing import Any
 
-import psutil
 import torch
 from torch import Tensor
 
@@ -82,4 +81,4 @@ def _activation_bytes(translator: Translator[Any], stage: Stage, batch: Batch, r
 
 def available_megabytes() -> int:
     """Memory that is available to a program, within the limit of its container or job."""
-    return int(min(psutil.virtual_memory().available, control_groups.memory(control_groups.own()))) >> 20
+    return control_groups.free_memory_bytes() >> 20

@@ -268,6 +268,11 @@ class Batch:
         return _map_tensors(self, change)
 
     @property
+    def tensors(self) -> list[Tensor]:
+        """All its tensors, in the order in which `map` takes them."""
+        return [*self.condition.tensors.values(), *(each for each in (self.target, self.flow, self.confidence) if each is not None)]
+
+    @property
     def window_condition(self) -> Condition:
         return self.condition.slice_time(self.start, self.stop)
 
@@ -364,13 +369,15 @@ class Stage:
         size_divisor: the data's size is divided by this.
         zoom: how far crops have grown, at its first step and just after its last: 0 shows whole frames at the size of the crop, 1
             crops at full size; None for stages without growing crops.
-        learning: the trained part: everything, only the finest scale, or the paint-to-image scale.
+        learning: the trained part: everything, only the finest scale, the paint-to-image scale, or the flow.
         uses_past: whether frames depend on previous ones.
         adversarial: factor for the adversarial losses at its first step and just after its last; linear in between.
         mixture: share of samples from each of `data.sources`, at its first step and just after its last; the rest comes from the
             first source.
         part: the range of the stage covered by these steps, if the rest of a schedule was rescaled.
         crop_divisor: the sides of the data's crops are divided by this.
+        is_capturable: whether its steps can be one CUDA graph. They must read no tensor's value, copy nothing from the CPU, draw
+            random numbers only on the device, and use `Step.progress` only in arithmetic.
     """
 
     name: str
@@ -382,13 +389,14 @@ class Stage:
     backpropagate_frames: int = 1
     num_active_scales: int = 1
     size_divisor: int = 1
-    learning: Literal["all", "finest", "paint"] = "all"
+    learning: Literal["all", "finest", "paint", "flow"] = "all"
     uses_past: bool = True
     adversarial: tuple[float, float] = (1.0, 1.0)
     mixture: Mapping[str, tuple[float, float]] = field(default_factory=dict, hash=False)
     part: tuple[float, float] = (0.0, 1.0)
     zoom: tuple[float, float] | None = None
     crop_divisor: int = 1
+    is_capturable: bool = False
 
     def progress(self, num_steps: int) -> float:
         """Progress of the stage after `num_steps`, 0..1."""
@@ -415,4 +423,4 @@ class Step:
 
     def between(self, ends: tuple[float, float]) -> float:
         """Interpolate between the two `ends` over the stage."""
-        return ends[0] + (ends[1] - ends[0]) * self.progress
+        return ends[0] if ends[0] == ends[1] else ends[0] + (ends[1] - ends[0]) * self.progress

@@ -208,3 +208,33 @@ def test_muon_is_the_generator_s_and_discriminators_stay_adam_s() -> None:
     }
     with pytest.raises(ConfigError, match=r"train\.optimizer: muon has no weight decay"):
         _trainer(Decaying(), optimizer="muon").begin_stage(0)
+
+
+class Hungry(Numbers):
+    """Runs out of memory for more than so many pixels at once."""
+
+    size_multiple = 16
+
+    def __init__(self, most_pixels: int) -> None:
+        super().__init__()
+        self.most_pixels = most_pixels
+
+    def translate(self, condition: Condition, carry: Any = None) -> tuple[Output, None]:
+        if condition.main[:, 0, 0].numel() > self.most_pixels:
+            raise torch.OutOfMemoryError("CUDA out of memory")
+        return super().translate(condition, carry)
+
+
+@pytest.mark.parametrize(
+    ("most_pixels", "hint"),
+    [
+        (2 * 64 * 128, "a new run fits with `set` train.micro_batch_size=2"),
+        (64 * 127, "a new run fits with `set` train.micro_batch_size=1 `set` data.crop_width=96 `set` data.crop_height=48"),
+        (1, "try a new run with a lower train.micro_batch_size or data.width"),
+    ],
+)
+def test_a_lack_of_memory_names_a_size_that_was_tried_and_fits(most_pixels: int, hint: str) -> None:
+    frames = torch.zeros(6, 4, 3, 64, 128)
+    with pytest.raises(TrainingError, match="out of memory on cpu") as raised:
+        _trainer(Hungry(most_pixels)).run(lambda step: [(range(6), Batch(Condition(frames=frames), frames))], Records())
+    assert raised.value.hint == hint

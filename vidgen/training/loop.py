@@ -1,23 +1,27 @@
 """The training loop: the only owner of optimizers. It sees translators and batches, never a file format.
 
 Every random number of a step comes from (seed, step, window, clip). Learning rate and data are pure functions of (stage, step)
-and step. So a run that was killed and resumed from any checkpoint is the same run, bit for bit on one machine.
+and step. So a run that was killed and resumed from any checkpoint is the same run: bit for bit on one CPU, and up to rounding
+on a GPU.
 """
 
 import hashlib
 import itertools
 import math
 import time
+import traceback
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
-from typing import Any, Protocol
+from typing import Any, Protocol, cast
 
 import torch
 from torch import Tensor, nn
-from torch.optim.swa_utils import AveragedModel, get_ema_multi_avg_fn
+from torch.optim.swa_utils import AveragedModel
 
 from vidgen.errors import CheckpointError, ConfigError, TrainingError, is_out_of_memory
+from vidgen.models.networks.capture import Captured
 from vidgen.models.networks.optimizers import uncompiled
 from vidgen.models.networks.optional import optional_weights
 from vidgen.models.runtime import Runtime
@@ -26,6 +30,7 @@ from vidgen.models.weights import checkpoints
 from vidgen.models.weights.checkpoints import NUM_AVERAGED, Checkpoint, Progress
 from vidgen.models.weights.files import load_into
 from vidgen.training import parallel
+from vidgen.training.fitting import fitting_settings
 from vidgen.training.muon import MOMENTUM, Muon
 from vidgen.types import Batch, Losses, OptimizerName, Output, Phase, Stage, Step
 
@@ -53,6 +58,7 @@ class LoopSettings:
     optimizer: OptimizerName = "adam"
     muon_momentum: float = MOMENTUM
     accumulate: bool = True
+    cuda_graphs: bool = True
 
 
 @dataclass(frozen=True)
@@ -120,7 +126,7 @@ class Trainer:
         self.progress = progress or Progress()
         self.ema: AveragedModel | None = None
         if settings.ema_decay is not None:
-            self.ema = AveragedModel(translator.generator, multi_avg_fn=_warmed_up_ema(settings.ema_decay))
+            self.ema = AveragedModel(translator.generator, runtime.device)
         self.optimizers: dict[str, torch.optim.Optimizer] = {}
         self._learning: dict[str, tuple[str, ...]] = {}
         self._phases: tuple[Phase, ...] = ()
@@ -128,6 +134,10 @@ class Trainer:
         self._synchronized: dict[str, parallel.Synchronized] = {}
         self._stage_index = -1
         self._memory: Any = None
+        self._captured: Captured[_Results] | None = None
+        if runtime.device.type == "cuda":
+            torch.backends.cudnn.benchmark = True
+            self._captured = Captured(runtime.device) if settings.cuda_graphs and parallel.world_size() == 1 else None
         self.on_window: Callable[[int, int], None] | None = None
         """Called within a step with the numbers of its finished windows and of all."""
 
@@ -179,10 +189,15 @@ class Trainer:
             index, step_in_stage = stage_of(self.stages, self.progress.step)
             if index != self._stage_index:
                 self.begin_stage(index)
+            groups: Groups = ()
             try:
-                record = self._step(index, step_in_stage, batches(self.progress.step))
+                groups = batches(self.progress.step)
+                record = self._step(index, step_in_stage, groups)
             except (RuntimeError, MemoryError) as error:
-                raise _explained(error) from error
+                if not is_out_of_memory(error):
+                    raise
+                traceback.clear_frames(error.__traceback__)  # they hold the tensors of the failed step
+                raise self._lack_of_memory(self.stages[index], groups) from error
             following, _ = stage_of(self.stages, self.progress.step + 1)
             self.progress = replace(
                 self.progress,
@@ -202,30 +217,65 @@ class Trainer:
             if observer.step_done(record, self):
                 return
 
+    def _lack_of_memory(self, stage: Stage, groups: Groups) -> TrainingError:
+        """Describe it, with settings that were tried and fit. These trials change the weights, so the run has to end."""
+
+        def attempt(batch: Batch) -> None:
+            self.translator.zero_grad()
+            self._updates(Step(stage), 0.0, self._phases, [0], [batch.map(self.runtime.place)])
+
+        self._captured = self.on_window = self._memory = None
+        is_alone = bool(groups) and parallel.world_size() == 1  # other processes would not follow the trials
+        fitting = fitting_settings(attempt, groups[0][1], self.translator.size_multiple) if is_alone else []
+        smaller = " ".join(f"`set` {change}" for change in fitting) or "a lower train.micro_batch_size or data.width"
+        return TrainingError(
+            f"out of memory on {self.runtime.device}; the run can resume from its last checkpoint once more is free",
+            hint=f"{'a new run fits with' if fitting else 'try a new run with'} {smaller}",
+        )
+
     def _step(self, index: int, step_in_stage: int, groups: Groups) -> StepRecord:
         stage = self.stages[index]
-        step = Step(stage, stage.progress(step_in_stage))
         rate = learning_rate(stage, step_in_stage)
         phases = [phase for phase in self._phases if self.progress.step % phase.every == 0]
+        starts, batches = [indices.start for indices, _ in groups], [batch.map(self.runtime.place) for _, batch in groups]
+        self.translator.train()
+        if self._captured is None or not stage.is_capturable:
+            results = self._updates(Step(stage, stage.progress(step_in_stage)), rate, phases, starts, batches)
+        else:
+
+            def updates(tensors: Sequence[Tensor]) -> _Results:
+                numbers, rest = tensors[0], iter(tensors[1:])
+                step = Step(stage, cast(float, numbers[0]))
+                return self._updates(step, numbers[1], phases, starts, [batch.map(lambda _: next(rest)) for batch in batches])
+
+            self._seed(0, starts[0])
+            numbers = self.runtime.place(self.runtime.pinned(torch.tensor([stage.progress(step_in_stage), rate])))
+            kind = replace(stage, num_steps=1, part=(0.0, 1.0)), [phase.name for phase in phases]
+            results = self._captured(updates, [numbers, *(tensor for batch in batches for tensor in batch.tensors)], kind)
+        losses, accuracies, skipped = results.read()
+        return StepRecord(self.progress.step + 1, self.total_steps, index, stage.name, rate, losses, skipped, accuracies)
+
+    def _updates(
+        self, step: Step, rate: float | Tensor, phases: Sequence[Phase], starts: Sequence[int], batches: list[Batch]
+    ) -> _Results:
+        """Make the updates of a step. On a GPU, this reads no value back, so it can run ahead of the GPU, or be recorded."""
+        is_for_graph = isinstance(rate, Tensor)
+        is_recorded = is_for_graph and torch.cuda.is_current_stream_capturing()
         for phase in phases:
             scales = phase.optimizer.module_scales or (1.0,)
             for options, scale in zip(self.optimizers[phase.name].param_groups, scales, strict=True):
-                options["lr"] = rate * phase.optimizer.learning_rate_scale * scale
-        self.translator.train()
-        moved = [(indices, batch.map(self.runtime.place)) for indices, batch in groups]
-        windows = [batch.windows(stage.window_frames) for _, batch in moved]
-        carries = [self.primed(batch) for _, batch in moved]
-        totals: dict[str, list[Tensor]] = {}
-        accuracies: dict[str, list[Tensor]] = {}
-        skipped = 0
-        num_together = len(moved) if self.settings.accumulate else 1
-        updates = list(itertools.product(range(len(windows[0])), range(0, len(moved), num_together)))
+                options.update(lr=rate * phase.optimizer.learning_rate_scale * scale, capturable=is_recorded)
+        windows = [batch.windows(step.stage.window_frames) for batch in batches]
+        carries = [self.primed(batch) for batch in batches]
+        results = _Results()
+        num_together = len(batches) if self.settings.accumulate else 1
+        updates = list(itertools.product(range(len(windows[0])), range(0, len(batches), num_together)))
         for number, (window, first) in enumerate(updates, start=1):
             leads = True  # whether the first phase, which the average follows, learns from this window
             for group in range(first, first + num_together):
-                indices, _ = moved[group]
                 last = group == first + num_together - 1
-                torch.manual_seed(seed_of(self.settings.seed, self.progress.step, window, indices.start))
+                if not is_for_graph:
+                    self._seed(window, starts[group])
                 batch = windows[group][window]
                 with self.runtime.autocast():
                     output, carry = self.translator.rollout(batch, step, carries[group])
@@ -241,27 +291,21 @@ class Trainer:
                                 seen = self.translator.next_output(phase, step, batch, seen)
                         losses = self._backward(phase, step, batch, seen, reduce=last, share=1 / num_together)
                         for name, value in losses.items():
-                            totals.setdefault(name, []).append(value.detach())
-                        if last and not self._update(phase):
-                            skipped += 1
+                            results.losses[name].append(value.detach().float())
+                        if last:
+                            results.skips.append(self._update(phase))
                 for name, value in output.accuracies.items():
-                    accuracies.setdefault(name, []).append(value)
+                    results.accuracies[name].append(value.float())
             for phase in phases:
                 self.optimizers[phase.name].zero_grad(set_to_none=True)
-            if self.ema is not None and leads:
-                self.ema.update_parameters(self.translator.generator)
+            if leads:
+                self._update_ema()
             if self.on_window is not None:
                 self.on_window(number, len(updates))
-        return StepRecord(
-            step=self.progress.step + 1,
-            total_steps=self.total_steps,
-            stage=index,
-            stage_name=stage.name,
-            learning_rate=rate,
-            losses=_means(totals),
-            skipped_updates=skipped,
-            accuracies=_means(accuracies),
-        )
+        return results
+
+    def _seed(self, window: int, first_clip: int) -> None:
+        torch.manual_seed(seed_of(self.settings.seed, self.progress.step, window, first_clip))
 
     def primed(self, batch: Batch) -> Any:
         """The state at the start of a clip's first rollout: from its primer frames, or else what the stage remembers."""
@@ -290,17 +334,37 @@ class Trainer:
                 parameter.requires_grad_(True)
         return losses
 
-    def _update(self, phase: Phase) -> bool:
-        """Take an optimizer step and clear the gradients; returns False, without a step, if a gradient is not finite."""
+    def _update(self, phase: Phase) -> Tensor:
+        """Take an optimizer step and clear the gradients. Returns 1 if it was skipped because a gradient is not finite, else 0."""
         parameters = [parameter for parameter in phase.parameters() if parameter.grad is not None]
-        limit = self.settings.max_grad_norm
-        norm = nn.utils.clip_grad_norm_(parameters, limit if limit is not None else math.inf, error_if_nonfinite=False)
-        finite = bool(torch.isfinite(norm))
-        if finite:
+        optimizer, limit = self.optimizers[phase.name], self.settings.max_grad_norm
+        norm = nn.utils.get_total_norm([cast(Tensor, parameter.grad) for parameter in parameters]).to(self.runtime.device)
+        if limit is not None:
+            nn.utils.clip_grads_with_norm_(parameters, limit, norm)
+        is_skipped = (~norm.isfinite()).float()
+        if decides_itself := is_skipped.device.type not in ("cpu", "mps"):
+            optimizer.found_inf = is_skipped  # type: ignore[attr-defined]
+        if decides_itself or not is_skipped:
             for _ in range(phase.optimizer.num_updates):
-                self.optimizers[phase.name].step()
-        self.optimizers[phase.name].zero_grad(set_to_none=True)
-        return finite
+                optimizer.step()
+        optimizer.zero_grad(set_to_none=True)
+        return is_skipped
+
+    @torch.no_grad()
+    def _update_ema(self) -> None:
+        """Update the moving average, whose decay is at most (1 + n) / (10 + n) after n updates.
+
+        So the average of a short run is not mostly its first weights. Source: the moving averages of TensorFlow and of StyleGAN.
+        """
+        if self.ema is None or self.settings.ema_decay is None:
+            return
+        count, average, generator = self.ema.n_averaged, self.ema.module, self.translator.generator
+        share = torch.where(count == 0, 1.0, (9 / (10 + count)).clamp(min=1 - self.settings.ema_decay))
+        for averaged, parameter in zip(average.parameters(), generator.parameters(), strict=True):
+            averaged.lerp_(parameter, share)
+        for copied, buffer in zip(average.buffers(), generator.buffers(), strict=True):
+            copied.copy_(buffer)
+        count.add_(1)
 
     # -- state ----------------------------------------------------------------------------------------------------------
 
@@ -349,13 +413,23 @@ class Trainer:
             self.ema.module.load_state_dict(weights)
 
 
-def _means(values: Mapping[str, list[Tensor]]) -> dict[str, float]:
-    """Average each list of scalars, also over the processes."""
-    if not values:
-        return {}
-    names = sorted(values)
-    means = torch.stack([torch.stack(values[name]).cpu().double().mean() for name in names])
-    return dict(zip(names, parallel.mean_over_processes(means).tolist(), strict=True))
+@dataclass(frozen=True)
+class _Results:
+    """Scalars of the updates of a step, which are still on their device."""
+
+    losses: dict[str, list[Tensor]] = field(default_factory=lambda: defaultdict(list))
+    accuracies: dict[str, list[Tensor]] = field(default_factory=lambda: defaultdict(list))
+    skips: list[Tensor] = field(default_factory=list)
+
+    def read(self) -> tuple[dict[str, float], dict[str, float], int]:
+        """Return the mean losses and accuracies over all processes, and the number of skipped updates, with a single copy."""
+        losses, accuracies = sorted(self.losses), sorted(self.accuracies)
+        lists = [*map(self.losses.__getitem__, losses), *map(self.accuracies.__getitem__, accuracies), self.skips]
+        if not self.skips:
+            return {}, {}, 0
+        *scalars, skips = torch.stack([*itertools.chain(*lists)]).cpu().double().split([*map(len, lists)])
+        means = iter(parallel.mean_over_processes(torch.stack([values.mean() for values in scalars])).tolist())
+        return {name: next(means) for name in losses}, {name: next(means) for name in accuracies}, int(skips.sum())
 
 
 def _swap(pairs: Iterable[tuple[nn.Parameter, nn.Parameter]]) -> None:
@@ -376,25 +450,3 @@ def _optimizer(phase: Phase, rate: float, kind: OptimizerName, muon_momentum: fl
     if options.weight_decay:
         return uncompiled(torch.optim.AdamW)(groups, lr=rate, betas=options.betas, weight_decay=options.weight_decay, fused=True)
     return uncompiled(torch.optim.Adam)(groups, lr=rate, betas=options.betas, fused=True)
-
-
-def _warmed_up_ema(decay: float) -> Callable[..., None]:
-    """An exponential moving average whose decay is at most (1 + n) / (10 + n) after n updates.
-
-    So the average of a short run is not mostly its first weights. Source: the moving averages of TensorFlow and of StyleGAN.
-    """
-
-    def update(averages: Any, currents: Any, num_averaged: Tensor | int) -> None:
-        count = float(num_averaged)
-        get_ema_multi_avg_fn(min(decay, (1 + count) / (10 + count)))(averages, currents, num_averaged)
-
-    return update
-
-
-def _explained(error: Exception) -> Exception:
-    if is_out_of_memory(error):
-        return TrainingError(
-            "out of memory; the run can resume from its last checkpoint",
-            hint="lower train.micro_batch_size, data.width, or the clip's window_frames, then run the same command again",
-        )
-    return error

@@ -76,7 +76,7 @@ class TrainSettings(Settings):
     steps_per_epoch: Annotated[int, Field(ge=1)] | None = None
     """Number of steps in the unit that schedules count in; by default, one pass over the sequences."""
     init: str | None = None
-    """Start from the weights of this model: a run folder, a weights file, or a model that comes with vidgen, such as street-gan.
+    """Start from the weights of this model: a run folder, a weights file, or a model that comes with vidgen, such as street-hd.
     Classes start from those of the same name, or from similar ones."""
     stretch: Annotated[float, Field(gt=0)] = 1.0
     """Factor for the length of every stage of the schedule; a time limit sets it."""
@@ -88,6 +88,8 @@ class TrainSettings(Settings):
     """Train this many steps: stop in the middle of the schedule, or make its last stage longer."""
     precision: Literal["auto", "fp32", "bf16"] = "auto"
     """auto uses bf16 if the CPU is fast at it."""
+    cuda_graphs: bool = True
+    """On one CUDA device, record a step once and replay it, if the model allows that."""
     ema_decay: Annotated[float, Field(gt=0, lt=1)] | None = None
     """Keep an exponential moving average of the generator with this decay; translation then uses it."""
     optimizer: OptimizerName = "adam"

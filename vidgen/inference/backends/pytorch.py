@@ -2,14 +2,16 @@
 
 import logging
 import threading
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Any
 
 import numpy as np
 import torch
+from torch import Tensor
 
 from vidgen.inference import pipeline
+from vidgen.models.networks.capture import Captured
 from vidgen.models.runtime import Runtime
 from vidgen.models.translators.base import Steps, Translator
 from vidgen.types import Condition
@@ -36,14 +38,35 @@ class TorchBackend:
         self._has_noise = has_noise
         self._translate: Any = translator.translate
         self._is_compiled = compiler is not None
+        replays = runtime.device.type == "cuda" and translator.has_capturable_step and compiler is None
+        self._captured: Captured[Any] | None = Captured(runtime.device) if replays else None
+        self._replaying = threading.Lock()
         if compiler is not None:
             logging.getLogger("torch._dynamo").setLevel(logging.ERROR)  # it warns about every number that a translator reads
             self._translate = torch.compile(translator.translate, backend=compiler)
 
     def step(self, arrays: Mapping[str, np.ndarray], state: Any, seed: int) -> tuple[np.ndarray, Any]:
+        if self._captured is not None and (state is None or isinstance(state, dict)):  # a primed video has a carry
+            return self._replayed(self._captured, self._seeded(arrays, seed), state)
         with torch.inference_mode(), self.runtime.autocast():
             output, state = self._translated(self._seeded(arrays, seed), state)
         return output.frames[0, 0].float().cpu().numpy(), state
+
+    def _replayed(self, captured: Captured[Any], condition: Condition, state: dict[str, Tensor] | None) -> tuple[np.ndarray, Any]:
+        """Compute a step as a CUDA graph, whose state is plain tensors."""
+        if state is None:
+            height, width = condition.main.shape[-2:]
+            state = {name: self.runtime.place(zeros) for name, zeros in self.translator.first_state((height, width)).items()}
+        names = sorted(state)
+
+        def step(tensors: Sequence[Tensor]) -> tuple[Tensor, dict[str, Tensor]]:
+            rest = iter(tensors)
+            return self.translator.step(condition.map(lambda _: next(rest)), dict(zip(names, rest, strict=True)))
+
+        # In inference mode, the graph would leave the random generator in a state that no later training may change.
+        with self._replaying, torch.inference_mode(False), torch.no_grad(), self.runtime.autocast():
+            frames, after = captured(step, [*condition.tensors.values(), *map(state.__getitem__, names)], [*condition.tensors])
+            return frames[0, 0].float().cpu().numpy(), {name: value.clone() for name, value in after.items()}
 
     @property
     def num_threads(self) -> int:

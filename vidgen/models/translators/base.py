@@ -80,6 +80,7 @@ class Translator[CarryT: Carry](nn.Module, ABC):
         max_size: (height, width), if it draws at the size of its input up to so many pixels, whatever the size of its training.
         reads_areas: whether missing instance maps are replaced by the connected areas of each class, and not by zeros.
         takes_paints: whether it reads a "brush" that chooses the paints of vehicles.
+        has_capturable_step: whether `step` can be a CUDA graph, since it copies nothing from the CPU.
         is_sensitive_to_rounding: whether bf16 displaces what it draws, so that a GPU runs it in float32 unless told otherwise.
         look_ahead_seconds: how far it reads ahead in a file by default. A translator that sets this defines `steps`.
         changes_footage: whether its frames are its input images with changes, so that they keep their size and bit depth.
@@ -97,6 +98,7 @@ class Translator[CarryT: Carry](nn.Module, ABC):
     max_size: tuple[int, int] | None = None
     reads_areas: bool = True
     takes_paints: bool = False
+    has_capturable_step: bool = False
     is_sensitive_to_rounding: bool = False
     look_ahead_seconds: float | None = None
     changes_footage: bool = False

@@ -59,7 +59,10 @@ class PublishedModel(WindowModel):
     @classmethod
     def stages(cls, config: Config, steps_per_epoch: int) -> tuple[Stage, ...]:
         num_scales = config.generator_as(PublishedSettings).num_scales
-        return scheduled_stages(config, steps_per_epoch, num_scales=num_scales, warms_up_on_stills=False)
+        stages = scheduled_stages(config, steps_per_epoch, num_scales=num_scales, warms_up_on_stills=False)
+        # Regions and the crops of features are chosen on the CPU, and so is whether a rising adversarial loss counts yet.
+        is_plain = config.discriminators.region is None and config.features is None
+        return tuple(replace(stage, is_capturable=is_plain and len({*stage.adversarial}) == 1) for stage in stages)
 
     def generator_losses(self, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
         return (

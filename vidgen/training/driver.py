@@ -74,7 +74,9 @@ class Driver:
         )
         numbers = StepNumbers(trainer)
         observer = recorder if self.limit is None else Pacemaker(recorder, self.pace, self.limit, numbers, self.reschedule)
-        batches = in_order(batch_of, numbers, 0 if self.clips is None else self.settings.data.workers)
+        batches = in_order(
+            batch_of, numbers, 0 if self.clips is None else self.settings.data.num_workers(trainer.runtime.device.type)
+        )
         with closing(batches), self._stop.listening(), recorder.recording(trainer):
             trainer.run(lambda step: next(batches), observer)
         if trainer.progress.step >= trainer.total_steps and parallel.rank() == 0:

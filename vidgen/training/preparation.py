@@ -4,6 +4,7 @@ import logging
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -31,6 +32,7 @@ from vidgen.training.data.reference_flow import CachedFlow, FlowFiles
 from vidgen.training.data.rendered_sources import Canvases
 from vidgen.training.data.sequences import Sequence as ClipSequence
 from vidgen.training.data.sequences import find_classes, find_sequences, find_table, validation_of, with_alignment
+from vidgen.training.data.streams import Streams
 from vidgen.training.held_out import without_held_out
 from vidgen.training.loop import Groups, LoopSettings
 from vidgen.training.plan import Plan
@@ -75,8 +77,8 @@ class Prepared:
 
     @property
     def networks(self) -> Networks:
-        """The pretrained networks and the flow engine, by name."""
-        return {**self.loaded.networks, "flow": self.flow}
+        """The pretrained networks, by name."""
+        return self.loaded.networks
 
     @property
     def loop_settings(self) -> LoopSettings:
@@ -91,21 +93,23 @@ class Prepared:
             optimizer=train.optimizer,
             muon_momentum=train.muon_momentum,
             accumulate=train.accumulate,
+            cuda_graphs=train.cuda_graphs,
         )
 
     def groups(self, stage: Stage, step: int, progress: float = 0.0) -> Groups:
         """Return this process's clips for one step."""
         count, primer_frames = self.settings.train.batch_size, self.translator.num_primer_frames
-        return [
-            (indices, self.clips.batch(stage, step, indices, primer_frames=primer_frames, batch_size=count, progress=progress))
-            for indices in parallel.share_of(count, self.settings.train.micro_batch_size)
-        ]
+        read = partial(self.clips.batch, stage, step, primer_frames=primer_frames, batch_size=count, progress=progress)
+        shares = parallel.share_of(count, self.settings.train.micro_batch_size)
+        return [(indices, read(indices).map(self.runtime.pinned)) for indices in shares]
 
     def measure(self, limit: TimeLimit | None = None) -> Pace:
         """Measure the cost of the run's steps here, within a share of the limit or a few seconds."""
 
         def batches(stage: Stage, steps: Iterable[int]) -> Generator[Groups]:
-            return in_order(lambda step: self.groups(stage, step), iter(steps), self.settings.data.workers)
+            return in_order(
+                lambda step: self.groups(stage, step), iter(steps), self.settings.data.num_workers(self.runtime.device.type)
+            )
 
         seconds = _MEASURING_SECONDS if limit is None else limit.for_measuring
         parts = self.translator, self.stages, self.loop_settings, self.networks, self.runtime
@@ -144,7 +148,7 @@ def prepare(planned: Plan, folder: Folder, runtime: Runtime, *, dry_run: bool, r
     translator = _shapes_of(settings, loaded) if dry_run else build(settings, loaded, runtime)
     flow = _flow_engine(settings.train.flow) if translator.needs_flow else None
     learned = without_held_out(settings.data, sequences)
-    clips = _training_clips(settings, learned, table, size, translator.size_multiple, flow, dry_run=dry_run)
+    clips = _training_clips(settings, learned, table, size, translator.size_multiple, flow, runtime, dry_run=dry_run)
     stages = run.stages(settings, clips)
     clips.check(stages, translator.num_primer_frames)
     samples = _sample_clips(settings, clips, translator, is_new=planned.is_new, dry_run=dry_run)
@@ -215,6 +219,7 @@ def _training_clips(
     size: tuple[int, int],
     size_multiple: int,
     flow: Engine | None,
+    runtime: Runtime,
     *,
     dry_run: bool,
 ) -> Clips:
@@ -233,6 +238,11 @@ def _training_clips(
         largest = (round(size[0] * data.enlarge), round(size[1] * data.enlarge))
         sequences = excerpts(sequences, largest, max_frames=data.max_kept_frames)
     reference = None if flow is None else _reference_flow(settings, flow, sequences)
+    if data.streams is not None and table is not None:
+        streams = Streams(data, sequences, table, seed=seed, size_multiple=size_multiple, flow=reference, runtime=runtime)
+        if not dry_run:
+            streams.load()
+        return streams
     return Clips(data, sequences, table, seed=seed, size_multiple=size_multiple, flow=reference, canvases=canvases)
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import difflib
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal
+from typing import Annotated, Any, ClassVar, Literal
 
 from pydantic import Field, field_validator, model_validator
 
@@ -19,13 +19,12 @@ from vidgen.models.conditions.settings import (
     PeopleSettings,
 )
 from vidgen.models.networks.feature_maps import LITE0, FeatureNetwork, default_network
+from vidgen.system import cpus
 from vidgen.system.config import Settings
 from vidgen.training.data.augment import AugmentSettings
 
-if TYPE_CHECKING:
-    pass
-
 MAX_UPSCALE = 4
+_MOST_WORKERS = 8
 
 
 def label_table(settings: LabelSettings, root: Path, sources: Sequence[FrameSource]) -> LabelTable:
@@ -89,6 +88,17 @@ class PairedVideoSettings(Settings):
     """Give each target the coarse colors of its input. It is for pairs that were shot one after the other, in unsteady light."""
 
 
+class StreamSettings(Settings):
+    """Labeled stills and clips that are kept on the device, and cut there into streams of shots."""
+
+    still_share: Annotated[float, Field(ge=0, le=1)] = 0.5
+    """Share of the streams that show another frame at every moment. The others have long shots."""
+    clip_share: Annotated[float, Field(ge=0, le=1)] = 0.5
+    """Share of those others that are made only of filmed clips, if there are any. Stills are moved by a zoom and a pan."""
+    label_jitter: Annotated[float, Field(ge=0)] = 0.7
+    """The largest deviation, in pixels, by which the label maps tremble."""
+
+
 class AlignedPart(Settings):
     """Frames of an input, and where its target shows them."""
 
@@ -129,6 +139,8 @@ class DataSettings(Settings):
     image by default) is the other half."""
     paired_video: PairedVideoSettings | None = None
     """Train on crops at the full size, and take the optical flow from the input."""
+    streams: StreamSettings | None = None
+    """Cut the batches on the device, with cuts and moving stills, as the generator unet learns best."""
     is_checked: bool = True
     """If the input is one image or a label map: align the pairs before a new run, and refuse those that are unrelated."""
     alignment: Mapping[str, tuple[AlignedPart, ...]] = Field(default_factory=dict)
@@ -193,7 +205,13 @@ class DataSettings(Settings):
     cache_mb: Annotated[int, Field(ge=0)] = 2048
     """Memory for decoded frames."""
     workers: Annotated[int, Field(ge=0, le=64)] = 1
-    """Threads that prepare the next clips; 0 prepares them on demand."""
+    """Threads that prepare the next clips; 0 prepares them on demand. For a GPU, 1 stands for one thread on each core, up to 8."""
+
+    def num_workers(self, device_type: str) -> int:
+        """Return the number of threads that prepare clips for a kind of device. Streams are cut by the device itself."""
+        if self.streams is not None:
+            return 0
+        return min(_MOST_WORKERS, cpus.available()) if self.workers == 1 and device_type == "cuda" else self.workers
 
     @field_validator("frames", "held_out")
     @classmethod
@@ -275,6 +293,16 @@ class DataSettings(Settings):
     def _one_aligned_input(self) -> DataSettings:
         if self.paired_video is not None and (not self.condition.is_one_image or self.unpaired or self.sources):
             raise ValueError("paired_video: needs one folder in condition.pictures, and no other input or source")
+        return self
+
+    @model_validator(mode="after")
+    def _plain_streams(self) -> DataSettings:
+        if self.streams is None:
+            return self
+        if [item.kind for item in self.condition.file_inputs] != ["labels"] or not (self.width and self.height):
+            raise ValueError("streams: needs width and height, label maps, and no other input")
+        if self.sources or self.max_frame_step > 1 or self.crop_on_classes or self.augment != AugmentSettings():
+            raise ValueError("streams: cannot be used with sources, max_frame_step, crop_on_classes or augment")
         return self
 
     @model_validator(mode="after")

@@ -12,12 +12,14 @@ from vidgen.models.vid2vid.generators.paired import PairedModel
 from vidgen.models.vid2vid.generators.published import PublishedModel
 from vidgen.models.vid2vid.generators.street_hd.model import StreetHdModel
 from vidgen.models.vid2vid.generators.textured import TexturedModel
+from vidgen.models.vid2vid.generators.unet import UnetModel
 from vidgen.models.vid2vid.model import Vid2Vid
 from vidgen.models.vid2vid.settings import Config
 from vidgen.types import Stage
 
 _MODELS: dict[str, type[Vid2Vid]] = {
     "published": PublishedModel,
+    "unet": UnetModel,
     "compact": CompactModel,
     "layered": LayeredModel,
     "enhancer": EnhancerModel,
@@ -42,7 +44,7 @@ def build(config: Config, networks: Networks | None = None) -> Vid2Vid:
         ConfigError: it has no condition to read, or names classes or channels that do not exist.
     """
     config.check_condition()
-    _check_classes(config, "generator.foreground_labels", getattr(config.generator, "foreground_labels", ()))
+    _check_classes(config, "generator.foreground_labels", getattr(config.generator, "foreground_labels", None) or ())
     if region := config.discriminators.region:
         _check_classes(config, "discriminators.region.labels", region.labels)
         if region.channel is not None and region.channel >= config.condition_channels:

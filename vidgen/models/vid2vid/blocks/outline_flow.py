@@ -13,8 +13,10 @@ Source: Lucas and Kanade, IJCAI 1981; learned weights and damping: Tang and Tan,
 """
 
 import math
+from pathlib import Path
 from typing import NamedTuple, cast
 
+import safetensors.torch
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
@@ -103,6 +105,11 @@ class OutlineFlow(nn.Module):
             camera, own, foreground = F.interpolate(coarse, size, mode="bilinear", align_corners=False).split([2, 2, 1], dim=1)
             foreground = foreground + _looked_up(self.roles.weight[:, -1:], labels[:, 1] + 1)
             return Motion(camera + torch.sigmoid(foreground) * own, foreground, camera)
+
+
+def included_weights() -> dict[str, Tensor]:
+    """Return the weights that `tools/building/clip_motion.py` has learned from exact motion, under "flow." and "mask."."""
+    return safetensors.torch.load(Path(__file__).with_name("motion.safetensors").read_bytes())
 
 
 def flow_error(flow: Tensor, truth: Tensor) -> Tensor:

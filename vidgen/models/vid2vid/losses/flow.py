@@ -5,12 +5,16 @@ Source: Wang et al., "Video-to-Video Synthesis", NeurIPS 2018, equation 8, and f
 
 import torch
 from torch import Tensor
+from torch.nn import functional as F
 
 from flow.warp import warp
 from vidgen.models.networks.encoding import fold_time
 from vidgen.models.networks.losses import masked_l1
+from vidgen.models.vid2vid.blocks.outline_flow import flow_error, moves_by_itself
 from vidgen.models.vid2vid.settings import LossWeights
 from vidgen.types import Batch, Losses, Output, Step
+
+_FOREGROUND_WEIGHT = 0.5
 
 
 def flow_losses(weights: LossWeights, step: Step, batch: Batch, output: Output, *, always_warps: bool = False) -> Losses:
@@ -48,3 +52,17 @@ def _without_fresh(confidence: Tensor, output: Output) -> Tensor:
     confidence = confidence.unflatten(0, output.frames.shape[:2]).clone()
     confidence[:, 0] *= ~fresh
     return confidence.flatten(0, 1)
+
+
+def motion_losses(batch: Batch, output: Output, weight: float) -> Losses:
+    """Compare an `OutlineFlow` with the reference flow. Its foreground and its camera's flow are in the output's extras."""
+    assert batch.flow is not None
+    assert batch.confidence is not None
+    assert output.flow is not None
+    reference, confidence = (fold_time(values[:, batch.start : batch.stop]) for values in (batch.flow, batch.confidence))
+    is_moving = moves_by_itself(reference, fold_time(output.extras["camera"]).detach())
+    foreground = F.binary_cross_entropy_with_logits(fold_time(output.extras["foreground"]), is_moving, confidence)
+    return {
+        "flow": weight * (confidence * flow_error(fold_time(output.flow), reference)).mean(),
+        "foreground": weight * _FOREGROUND_WEIGHT * foreground,
+    }

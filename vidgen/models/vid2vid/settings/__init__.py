@@ -24,6 +24,7 @@ from vidgen.models.vid2vid.settings.paired import PairedSettings
 from vidgen.models.vid2vid.settings.published import PublishedSettings
 from vidgen.models.vid2vid.settings.street_hd import StreetHdSettings
 from vidgen.models.vid2vid.settings.textured import TexturedSettings
+from vidgen.models.vid2vid.settings.unet import UnetSettings
 from vidgen.types import Input, Pretrained
 
 __all__ = ["Config", "Discriminators", "LossWeights", "PastCorruption", "Region", "Schedule", "inputs", "pretrained"]
@@ -35,6 +36,7 @@ def _migration(settings: type[GeneratorSettings]) -> BeforeValidator:
 
 AnyGenerator = Annotated[
     Annotated[PublishedSettings, _migration(PublishedSettings), Tag("published")]
+    | Annotated[UnetSettings, Tag("unet")]
     | Annotated[CompactSettings, _migration(CompactSettings), Tag("compact")]
     | Annotated[LayeredSettings, _migration(LayeredSettings), Tag("layered")]
     | Annotated[EnhancerSettings, _migration(EnhancerSettings), Tag("enhancer")]

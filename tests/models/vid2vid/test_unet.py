@@ -1,0 +1,137 @@
+"""The generator unet: its recurrence, its looks, its enhancer, and what its losses ask for."""
+
+import pytest
+import torch
+from torch.nn import functional as F
+
+from vidgen.models.networks.features import Vgg16Features
+from vidgen.models.vid2vid.blocks.looks import class_shares, looks_of, mean_look, painted
+from vidgen.models.vid2vid.kinds import build, stages
+from vidgen.models.vid2vid.settings import Config
+from vidgen.types import Batch, Condition, Step
+
+CLASSES, HEIGHT, WIDTH = 4, 32, 64
+PLAIN = {"num_labels": CLASSES, "num_input_frames": 2, "first_frame": "zeros"}
+PLAIN |= {"discriminators": {"patch": False, "num_temporal_scales": 0, "base_channels": 4}}
+PLAIN |= {"schedules": [{"epochs": 2, "decay_epochs": 0, "clip_frames": 3}]}
+
+
+def _config(**generator):
+    defaults = {"kind": "unet", "channels": [8, 16, 16], "foreground_labels": [3], "feature_networks": []}
+    return Config.model_validate({**PLAIN, "generator": defaults | generator})
+
+
+def _labels(num_frames=3, scale=1):
+    """Sky above a road, and a box that moves to the right."""
+    labels = torch.zeros(1, num_frames, HEIGHT, WIDTH, dtype=torch.long)
+    labels[:, :, HEIGHT // 2 :] = 1
+    for time in range(num_frames):
+        labels[:, time, 8:24, 8 + 2 * time : 24 + 2 * time] = 3
+    return labels.repeat_interleave(scale, 2).repeat_interleave(scale, 3)
+
+
+@torch.no_grad()
+def _frames(model, labels, **tensors):
+    return model.eval().translate(Condition(whole_video=tensors, labels=labels, **tensors))[0]
+
+
+def test_a_look_has_the_color_and_the_detail_of_each_class_that_is_in_view():
+    labels = _labels()[:, 0]
+    colors = torch.tensor([[0.5, 0.2, -0.1], [-0.6, -0.6, -0.6], [0.0, 0.0, 0.0], [0.9, -0.9, 0.0]])
+    frame = colors[labels].permute(0, 3, 1, 2) + 0.2 * (labels == 1) * torch.randn(1, 1, HEIGHT, WIDTH)
+    looks = looks_of(frame, class_shares(labels, CLASSES))
+    torch.testing.assert_close(looks[0, :, :3], colors, atol=0.03, rtol=0)
+    assert looks[0, :, 4].tolist() == [1, 1, 0, 1]
+    assert looks[0, 1, 3] > 4 * looks[0, 0, 3]
+    torch.testing.assert_close(mean_look(torch.cat([looks, 0 * looks])), looks)
+    assert torch.equal(painted(looks, labels)[0, :, 10, 10], looks[0, 3])
+    assert not painted(looks, torch.full_like(labels, -1)).any()
+
+
+def test_a_frame_blends_what_is_drawn_with_the_warped_past_and_the_first_has_none():
+    output = _frames(build(_config()), _labels())
+    assert output.mask[:, 0].eq(1).all()
+    assert 0.05 < output.mask[:, 1:].mean() < 0.95
+    torch.testing.assert_close(output.frames, torch.lerp(output.warped, output.raw, output.mask))
+
+
+def test_only_the_foreground_classes_come_from_the_foreground():
+    torch.manual_seed(0)
+    with_foreground = _frames(build(_config()), _labels(1)).frames
+    torch.manual_seed(0)
+    without = _frames(build(_config(foreground_labels=[])), _labels(1)).frames
+    assert torch.equal((with_foreground != without).any(2), _labels(1) == 3)
+
+
+def test_an_exported_step_gives_the_frames_of_translate():
+    model, labels = build(_config()), _labels()
+    expected, state = _frames(model, labels).frames, model.first_state((HEIGHT, WIDTH))
+    for time in range(3):
+        with torch.no_grad():
+            frame, state = model.step(Condition(labels=labels[:, time : time + 1]), state)
+        torch.testing.assert_close(frame[:, 0], expected[:, time], atol=1e-5, rtol=0)
+
+
+def test_a_given_look_replaces_that_of_the_training():
+    model, looks = build(_config()), torch.rand(1, CLASSES, 5)
+    own, given = _frames(model, _labels(1)).frames, _frames(model, _labels(1), looks=looks).frames
+    model.network.look.copy_(looks)
+    assert not torch.equal(own, given)
+    assert torch.equal(_frames(model, _labels(1)).frames, given)
+
+
+def test_an_untrained_enhancer_only_enlarges_and_small_frames_do_without_it():
+    model = build(_config(enhancer_rows=2 * HEIGHT, foreground_labels=[]))
+    small, large = (_frames(model, _labels(1, scale)).frames[:, 0] for scale in (1, 2))
+    torch.testing.assert_close(large, F.interpolate(small, scale_factor=2, mode="bilinear"), atol=1e-5, rtol=0)
+
+
+def test_each_stage_trains_its_own_part():
+    schedule = {"epochs": 2, "decay_epochs": 0, "finest_only_epochs": 1}
+    config = Config.model_validate(_config(enhancer_rows=64, flow_epochs=1).model_dump() | {"schedules": [schedule]})
+    model = build(config)
+    names = {parameter: name.split(".")[0] for name, parameter in model.network.named_parameters()}
+    learning = [{names[each] for each in model.generator_phase(stage).parameters()} for stage in stages(config, 1)]
+    assert learning == [{"flow"}, {"enhancer"}, {"unet", "enhancer"}]
+
+
+def _training_batch(cuts):
+    labels = _labels().expand(2, -1, -1, -1)
+    condition = Condition(labels=labels, cuts=torch.tensor(cuts))
+    return Batch(condition, torch.rand(2, 3, 3, HEIGHT, WIDTH) - 0.5, torch.zeros(2, 3, 2, HEIGHT, WIDTH))
+
+
+def test_a_cut_in_training_hides_the_past_and_brings_a_new_look():
+    config = _config(looks="frame")
+    batch = _training_batch([[True, False, False], [True, False, True]])
+    output, _ = build(config).rollout(batch, Step(stages(config, 1)[0]))
+    looks = output.extras["looks"]
+    assert output.mask[:, 2].flatten(1).amin(1).lt(1).tolist() == [True, False]
+    assert torch.equal(looks[0, 2], looks[0, 0])
+    assert not torch.equal(looks[1, 2], looks[1, 0])
+
+
+@pytest.mark.long
+def test_the_discriminators_learn_to_tell_generated_frames_and_their_flicker():
+    config = _config(feature_networks=["vgg16"])
+    model, networks, step = build(config), {"vgg16": Vgg16Features().requires_grad_(False)}, Step(stages(config, 1)[0])
+    still = torch.rand(1, 1, 3, HEIGHT, WIDTH).expand(2, 3, -1, -1, -1) - 0.5
+    first, second, _ = Batch(**vars(_training_batch([[True, False, False]] * 2)) | {"target": still}).windows(1)
+    model.calibrate([first], networks)
+    generator, *critics = model.phases(step.stage)
+    with torch.no_grad():
+        output, _ = model.rollout(second, step, model.rollout(first, step)[1])
+        assert model.losses(generator, step, second, output, networks)["warp"] > 0
+    for phase in critics:
+        optimizer = torch.optim.Adam(phase.parameters(), 0.01)
+        for _ in range(15):
+            optimizer.zero_grad()
+            sum(model.losses(phase, step, second, output, networks).values()).backward()
+            optimizer.step()
+        assert output.accuracies[phase.name] > 0.9
+
+
+@pytest.mark.parametrize("change", [{"num_input_frames": 3}, {"discriminators": {}}, {"features": {}}])
+def test_settings_that_it_would_ignore_are_refused(change):
+    with pytest.raises(ValueError, match=r"generator\.kind: unet"):
+        Config.model_validate({**PLAIN, "generator": {"kind": "unet"}, **change})

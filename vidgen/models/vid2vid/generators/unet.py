@@ -1,0 +1,215 @@
+"""The generator that draws frames from label maps, with one U-Net.
+
+    flow                         = OutlineFlow(previous labels, labels)
+    warped                       = warp(previous frame, flow)
+    background, foreground, mask = Unet(labels, look, warped, where the labels disagree along the flow)
+    frame                        = mask * (foreground over background) + (1 - mask) * warped
+
+The flow learns first, from the reference flow of whole clips. The U-Net then learns from crops, in which no camera's motion shows,
+so it follows a reference flow that is made as inexact as the learned one. Its past is always what it has drawn itself.
+"""
+
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
+from functools import partial
+
+import torch
+from torch import Tensor
+from torch.nn import functional as F
+
+from flow.warp import in_frame
+from vidgen.models.networks.tiled_noise import NOISE_SIDE, tiled_noise
+from vidgen.models.networks.warps import warp_bicubic, warp_nearest
+from vidgen.models.translators.base import Networks
+from vidgen.models.vid2vid.blocks.looks import class_shares, looks_of, mean_look
+from vidgen.models.vid2vid.blocks.outline_flow import included_weights
+from vidgen.models.vid2vid.explanation import explain_frame
+from vidgen.models.vid2vid.generators.unet_network import NOISE_CHANNELS, UnetGenerator
+from vidgen.models.vid2vid.losses.flow import motion_losses
+from vidgen.models.vid2vid.losses.unet import Comparison, Critics
+from vidgen.models.vid2vid.model import Vid2Vid
+from vidgen.models.vid2vid.recurrence import Drawing, FrameInputs
+from vidgen.models.vid2vid.settings import Config
+from vidgen.models.vid2vid.settings.unet import UnetSettings
+from vidgen.models.vid2vid.stages import scheduled_stages
+from vidgen.types import Batch, Condition, Losses, OptimizerSettings, Output, Phase, Stage, Step
+
+_GENERATOR_OPTIMIZER = OptimizerSettings(betas=(0.5, 0.99))
+_CRITIC_OPTIMIZER = OptimizerSettings(betas=(0.0, 0.99))
+_FLOW_OPTIMIZER = OptimizerSettings(betas=(0.9, 0.99), module_scales=(25.0, 0.5), muon_smallest_side=16, muon_momentum=0.9)
+"""The roles of the classes have far to go."""
+_FLOW_RATE, _FLOW_FRAMES = 2e-3, 8
+_LARGEST_SIZE = (512, 1024)
+_NOISE_STEP = (23, 37)
+"""Each frame gets other noise, so that no texture sticks to the screen."""
+_LEAST_MASK = 0.08
+"""With less, the drawn frame would stop being a picture, and become a correction of the past."""
+_LOOK_DROPOUT = 0.2
+_REAL_PAST_SHARE = 0.04
+"""Of the training frames; they teach to go on from a real first frame."""
+_FLOW_GAIN_ERROR, _FLOW_PIXEL_ERROR = 0.2, 0.3
+
+
+class UnetModel(Vid2Vid):
+    """vid2vid with a `UnetGenerator`. Its memory is the look of the video."""
+
+    has_capturable_step = True
+    is_sensitive_to_rounding = True
+    num_calibration_frames = 64
+    is_foreground: Tensor
+
+    def __init__(self, config: Config) -> None:
+        super().__init__(config)
+        self.settings = settings = config.generator_as(UnetSettings)
+        has_enhancer = settings.enhancer_rows is not None
+        self.generator.append(UnetGenerator(config.num_labels, settings.channels, NOISE_SIDE, has_enhancer=has_enhancer))
+        self.size_multiple = 2 ** (len(settings.channels) + has_enhancer)
+        self.max_size = _LARGEST_SIZE if has_enhancer else None
+        self.critics = Critics(config, settings.feature_networks) if settings.feature_networks else None
+        is_foreground = [label in (settings.foreground_labels or ()) for label in range(-1, config.num_labels)]
+        self.register_buffer("is_foreground", torch.tensor(is_foreground), persistent=False)
+
+    @property
+    def network(self) -> UnetGenerator:
+        """The only scale."""
+        network = self.generator[0]
+        assert isinstance(network, UnetGenerator)
+        return network
+
+    def first_memory(self, size: tuple[int, int]) -> dict[str, Tensor]:
+        return {"looks": torch.zeros_like(self.network.look)}
+
+    def prepare(self, inputs: FrameInputs) -> FrameInputs:
+        """Let a training clip begin anew at each of its cuts."""
+        if (cuts := inputs.now.get("cuts")) is None:
+            return inputs
+        cuts = cuts.view(-1, 1, 1, 1)
+        return replace(inputs, raw_only=cuts if inputs.raw_only is None else cuts | inputs.raw_only)
+
+    def draw(self, inputs: FrameInputs) -> Drawing:
+        network, training, window = self.network, inputs.training, inputs.window("labels")
+        labels, place = window[:, -1], inputs.now.get("view", inputs.now.get("place"))
+        if training is not None and training.stage.learning == "flow":
+            motion = network.flow(window, place)
+            return Drawing(inputs.previous, motion.flow, extras={"foreground": motion.foreground, "camera": motion.camera})
+
+        # Move the previous frame to where its surfaces are now.
+        flow, previous = (network.flow(window).flow, inputs.previous) if training is None else _taught(inputs)
+        known = (in_frame(flow) if inputs.raw_only is None else in_frame(flow) & ~inputs.raw_only).float()
+        warped = warp_bicubic(previous, flow)
+        changed = (warp_nearest(window[:, :1].float(), flow) != labels[:, None]).float()
+        speed = torch.log1p(flow.abs().sum(1, keepdim=True) / self._shrink(labels)) / 2
+        evidence = torch.cat([known, known * changed, known * speed], dim=1)
+
+        # Draw what it lacks.
+        looks, noise = self._looks(inputs), partial(self._noise, inputs)
+        past = torch.cat([known * warped, evidence], dim=1)
+        layers = network(labels, looks, past, place, noise, enhances=self._shrink(labels) > 1)
+        is_foreground = self.is_foreground[labels + 1][:, None]
+        drawn = torch.where(is_foreground, layers.foreground, layers.background)
+        mask = 1 - known * (1 - _LEAST_MASK) * torch.sigmoid(layers.mask)
+
+        image = drawn.clamp(-1, 1)
+        extras = {"is_foreground": is_foreground}
+        extras |= {} if training is None else {"excess": (drawn - image).abs(), "evidence": evidence, "looks": looks}
+        return Drawing(image, flow, mask, warped, memory={"looks": looks}, extras=extras)
+
+    def _shrink(self, frames: Tensor) -> int:
+        """Return the factor by which the U-Net draws smaller than some frames [...,H,W]."""
+        return 2 if self.settings.enhancer_rows is not None and frames.shape[-2] >= self.settings.enhancer_rows else 1
+
+    def _looks(self, inputs: FrameInputs) -> Tensor:
+        """Return the look that is asked for. A training clip keeps that of its first real frame, without some of the classes."""
+        labels, training = inputs.now["labels"], inputs.training
+        if training is None or self.settings.looks == "data":
+            return inputs.now.get("looks", self.network.look).expand(len(labels), -1, -1)
+        looks = self.looks_of(training.batch.target[:, training.time], labels)
+        looks = looks * (torch.rand_like(looks[..., :1]) > _LOOK_DROPOUT)
+        return inputs.memory["looks"] if inputs.raw_only is None else looks.where(inputs.raw_only[..., 0], inputs.memory["looks"])
+
+    def looks_of(self, frames: Tensor, labels: Tensor) -> Tensor:
+        """Measure the looks of real frames [N,3,H,W] with their ids [N,H,W]."""
+        shrink = self._shrink(labels)
+        return looks_of(F.avg_pool2d(frames, shrink), class_shares(labels[:, ::shrink, ::shrink], self.config.num_labels))
+
+    def _noise(self, inputs: FrameInputs, level: int, like: Tensor) -> Tensor:
+        if inputs.training is not None:
+            return torch.randn(len(like), *like.shape[2:], NOISE_CHANNELS, device=like.device).permute(0, 3, 1, 2)
+        down, right = (inputs.frame_number * step for step in _NOISE_STEP)
+        return tiled_noise(self.network.noise[level], like, (down, right))
+
+    def explain(self, condition: Condition, output: Output) -> dict[str, Tensor]:
+        return explain_frame(output, foreground_mask=output.extras["is_foreground"][:, -1].float())
+
+    # -- training -----------------------------------------------------------------------------------------------------
+
+    @property
+    def per_class_parameters(self) -> frozenset[str]:
+        return frozenset(name for name in self.state_dict() if name.endswith(("labels.weight", "styles", "of_classes", ".look")))
+
+    def initial_weights(self, given: Mapping[str, Tensor]) -> Mapping[str, Tensor]:
+        """Keep the codes of the flow, which depend only on the number of classes."""
+        return {**given, "generator.0.flow.codes": self.network.flow.codes}
+
+    def calibrate(self, batches: Iterable[Batch], networks: Networks) -> None:
+        pairs = [(batch.target[:, 0], batch.condition.main[:, 0]) for batch in batches]
+        self.network.look.copy_(mean_look(torch.cat([self.looks_of(*pair) for pair in pairs])))
+        if self.critics is not None:
+            shares = torch.cat([class_shares(labels, self.config.num_labels).mean((2, 3)) for _, labels in pairs])
+            self.critics.calibrate([frame for frame, _ in pairs], shares.mean(0), networks)
+        if not self.network.flow.roles.weight.any():
+            self.network.load_state_dict(included_weights(), strict=False)
+
+    @classmethod
+    def stages(cls, config: Config, steps_per_epoch: int) -> tuple[Stage, ...]:
+        """Return the stage of the flow, and then the schedule. In its `finest_only_epochs`, only the enhancer learns."""
+        (schedule,), stages, num_done = config.schedules, [], 0
+        if num_steps := config.generator_as(UnetSettings).flow_epochs * steps_per_epoch:
+            stages.append(Stage("flow", num_steps, _FLOW_RATE, 0.0, _FLOW_FRAMES, learning="flow", adversarial=(0.0, 0.0)))
+        for stage in scheduled_stages(config, steps_per_epoch):
+            is_enhancer_only = num_done < schedule.finest_only_epochs * steps_per_epoch
+            name = f"{'enhancer' if is_enhancer_only else 'frames'}, clips of {stage.clip_frames}"
+            stages.append(replace(stage, name=name, window_frames=1, learning="finest" if is_enhancer_only else "all"))
+            num_done += stage.num_steps
+        return tuple(replace(stage, is_capturable=True) for stage in stages)
+
+    def generator_phase(self, stage: Stage) -> Phase:
+        network = self.network
+        if stage.learning == "flow":
+            return Phase("generator", (network.flow.roles, network.flow.scene), _FLOW_OPTIMIZER)
+        parts = (None if stage.learning == "finest" and network.enhancer else network.unet, network.enhancer)
+        return Phase("generator", tuple(filter(None, parts)), _GENERATOR_OPTIMIZER)
+
+    def discriminator_phases(self, stage: Stage) -> list[Phase]:
+        assert self.critics is not None
+        weights = self.config.losses
+        critics = {
+            "image_discriminator": (self.critics.frames.heads, weights.gan_weight),
+            "temporal_discriminator": (self.critics.motion, weights.temporal_gan_weight),
+        }
+        return [Phase(name, (heads,), _CRITIC_OPTIMIZER) for name, (heads, weight) in critics.items() if weight]
+
+    def applies(self, phase: Phase, batch: Batch) -> bool:
+        return batch.start > 0 or phase.modules[0] not in (self.network.flow.roles, self.critics and self.critics.motion)
+
+    def losses(self, phase: Phase, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
+        if step.stage.learning == "flow":
+            return motion_losses(batch, output, self.config.losses.flow_weight)
+        if phase.name == "generator":
+            assert self.critics is not None
+            output.extras["comparison"] = Comparison(self.critics, self.config, batch, output, networks, self._shrink(batch.target))
+            is_adversarial = step.stage.adversarial != (0.0, 0.0)
+            return output.extras["comparison"].generator_losses(step.between(step.stage.adversarial) if is_adversarial else None)
+        comparison: Comparison = output.extras["comparison"]
+        return comparison.image_discriminator_losses() if "image" in phase.name else comparison.temporal_discriminator_losses()
+
+
+def _taught(inputs: FrameInputs) -> tuple[Tensor, Tensor]:
+    """Return the flow and the previous frame for a training frame."""
+    assert inputs.training is not None
+    batch, time, previous = inputs.training.batch, inputs.training.time, inputs.previous
+    assert batch.flow is not None
+    gain, amount, chance = torch.rand(3, len(previous), 1, 1, 1, device=previous.device)
+    wobble = F.interpolate(torch.randn(len(previous), 2, 4, 8, device=previous.device), previous.shape[2:], mode="bilinear")
+    flow = batch.flow[:, time] * (1 + _FLOW_GAIN_ERROR * (2 * gain - 1)) + _FLOW_PIXEL_ERROR * amount.square() * wobble
+    return flow, previous.where(chance > _REAL_PAST_SHARE, batch.target[:, max(0, time - 1)])

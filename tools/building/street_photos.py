@@ -1,0 +1,209 @@
+"""Prepare and label the photos and clips of real streets from which vid2vid/street_photos learns.
+
+    python tools/building/street_photos.py SOURCES -o data/street-photos
+
+SOURCES holds these public data sets. docs/credits.md says where each is published. Only the first group is learned from:
+
+    mapillary/     photos named by their ids, in folders that are named after their cities
+    berlin/        Mapillary's photos of Berlin, in any folders
+    pandaset/      a folder of frames for each of PandaSet's cameras
+    jaad/          JAAD's clips
+    drive.ai/      the stills of the Drive.ai Sample Dataset
+
+    cityscapes/, kitti/, camvid/, comma10k/    as downloaded; they teach the segmenter that labels the first group
+
+Collecting takes ten CPU minutes. Labeling takes two minutes on a GPU, and most of a day without one. The same command resumes.
+"""
+
+import argparse
+import shutil
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import batched
+from pathlib import Path
+
+import cv2
+import numpy as np
+import torch
+from PIL import Image
+from street_segmenter import ANNOTATIONS, CLASSES, Segmenter, fine_tuned
+
+from vidgen.media import labels
+from vidgen.media.frames import open_source
+from vidgen.media.images import read_image, read_labels, read_size, write_png
+from vidgen.media.imaging.conditions import resize_image, resize_labels
+from vidgen.models.runtime import Runtime
+from vidgen.models.weights import hub
+from vidgen.models.weights.devices import on_device
+from vidgen.system import cpus, durable, progress
+from vidgen.system.threads import in_order
+
+_WIDTH = 1024
+_SKY_SHARE = 0.3
+"""Of the rows that a picture loses to become twice as wide as high. The others are at the bottom, with hoods and text."""
+_LEAST_BRIGHTNESS = 70
+_SHARPEST_SHARES = {"nyc": 0.9, "tokyo": 0.9, "istanbul": 0.3}
+"""Istanbul's photos mostly show motorways."""
+_CLIP_FRAMES = 40
+_SIDE_CAMERAS = ("left_camera", "right_camera")
+"""They see too much motion for a flow, and give stills."""
+
+_TESTED_ON = ("aachen", "stuttgart", "0016E5")
+"""The benchmarks draw these places, so not even the segmenter sees them."""
+_OF_CITYSCAPES = {"ego vehicle": "ego vehicle", "static": "unlabeled", "dynamic": "unlabeled", "parking": "road"}
+_OF_CITYSCAPES |= {"guard rail": "fence", "bridge": "building", "tunnel": "building"}
+_OF_CAMVID = {"building": "any building", "pavement": "sidewalk", "tree": "any plant", "sign": "anything", "car": "any vehicle"}
+_OF_CAMVID |= {"pedestrian": "person", "cyclist": "any cyclist"}
+_OF_COMMA = {0x402020: "road", 0xFF0000: "road", 0x808060: "undrivable", 0x00FF66: "movable", 0xCC00FF: "ego vehicle"}
+_IDS = {name: index for index, name in enumerate(ANNOTATIONS)}
+
+_LEAST_ROAD, _MOST_HOOD = 0.04, 0.15
+_TOWN = ("building", "sidewalk", "car", "person")
+_LEAST_TOWN = 0.06
+"""The share of a still that shows these classes. Without a limit, half of the data would be motorways."""
+
+
+# -- collecting -------------------------------------------------------------------------------------------------------------------
+
+
+def _write_photo(path: Path, image: np.ndarray) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    Image.fromarray(image).save(path, quality=82, method=2)
+
+
+def _framed(image: np.ndarray) -> np.ndarray:
+    """Return the part that is twice as wide as high, no larger than the enhancer draws."""
+    rows = image.shape[1] // 2
+    top = round(_SKY_SHARE * (len(image) - rows))
+    part = image[top : top + rows, : 2 * rows]
+    return resize_image(part, (_WIDTH // 2, _WIDTH)) if rows > _WIDTH // 2 else part
+
+
+def _sharpness(photo: Path) -> float:
+    """Return the mean absolute Laplacian, or 0 for dark photos, upright ones and panoramas."""
+    height, width = read_size(photo)
+    if not 1.3 < width / height < 1.8:
+        return 0.0
+    gray = np.asarray(Image.open(photo).convert("L"))
+    return float(np.abs(cv2.Laplacian(gray, cv2.CV_16S)).mean()) if gray.mean() > _LEAST_BRIGHTNESS else 0.0
+
+
+def _sharpest(photos: Sequence[Path], share: float) -> list[Path]:
+    scores = {photo: score for photo in progress.follow(photos, "judging photos", len(photos)) if (score := _sharpness(photo))}
+    return sorted(scores, key=scores.__getitem__, reverse=True)[: round(share * len(scores))]
+
+
+def _stills(sources: Path) -> Iterator[tuple[str, Path]]:
+    for city, share in _SHARPEST_SHARES.items():
+        for photo in _sharpest(sorted((sources / "mapillary").glob(f"**/{city}/*.jpg")), share):
+            yield f"mapillary-{photo.stem}", photo
+    for photo in _sharpest(sorted((sources / "berlin").glob("**/*.jpg")), 0.7):
+        yield f"{photo.parent.name}-{photo.stem}", photo
+    for photo in sorted((sources / "drive.ai").glob("*.jpg")):
+        yield f"drive.ai-{photo.stem}", photo
+    for camera in _SIDE_CAMERAS:
+        for photo in sorted((sources / "pandaset" / camera).glob("*.jpg"))[::4]:
+            yield f"pandaset-{camera}-{photo.stem}", photo
+
+
+def _clips(sources: Path) -> Iterator[tuple[str, Iterator[np.ndarray]]]:
+    for clip in sorted((sources / "jaad").glob("*.mp4")):
+        yield f"jaad-{clip.stem}", (frame.pixels for frame in open_source(clip).between(0, _CLIP_FRAMES))
+    for camera in sorted((sources / "pandaset").iterdir()):
+        if camera.name not in _SIDE_CAMERAS:
+            yield f"pandaset-{camera.name}", map(read_image, sorted(camera.glob("*.jpg")))
+
+
+def _annotation_ids(table: str, renamed: Mapping[str, str]) -> np.ndarray:
+    """Return the annotation for each id of a table. A class that the segmenter lacks may be anything."""
+    names = (renamed.get(name, name if name in CLASSES[:-1] else "anything") for name in labels.named(table).names)
+    return np.array([_IDS[name] for name in names], np.uint8)
+
+
+def _annotated(sources: Path) -> Iterator[tuple[Path, np.ndarray]]:
+    """Yield photos with their maps of `ANNOTATIONS`."""
+    of_cityscapes, of_camvid = _annotation_ids("cityscapes", _OF_CITYSCAPES), _annotation_ids("camvid", _OF_CAMVID)
+    for photo in sorted((sources / "cityscapes/leftImg8bit").glob("*/*/*.png"))[::4]:
+        name = photo.name.replace("leftImg8bit", "gtFine_labelIds")
+        yield photo, of_cityscapes[read_labels(Path(sources, "cityscapes/gtFine", *photo.parts[-3:-1], name))]
+    for photo in sorted((sources / "kitti/training/image_2").glob("*.png")):
+        yield photo, of_cityscapes[read_labels(photo.parents[1] / "semantic" / photo.name)]
+    for ids in sorted((sources / "camvid").glob("*annot/*.png")):
+        yield next(Path(str(ids.parent).removesuffix("annot")).glob(f"{ids.stem}.*")), of_camvid[read_labels(ids)]
+    for photo in sorted((sources / "comma10k/imgs").glob("*.png"))[:300]:
+        colors = read_image(photo.parents[1] / "masks" / photo.name) @ np.array([1 << 16, 1 << 8, 1])
+        yield photo, np.select([colors == color for color in _OF_COMMA], [*map(_IDS.get, _OF_COMMA.values())], _IDS["anything"])
+
+
+def collect(sources: Path, out: Path) -> None:
+    """Write `images`, with a folder for each clip and each still, and the photos that teach the segmenter."""
+    for photo, ids in progress.follow(_annotated(sources), "collecting annotated photos"):
+        if not photo.name.startswith(_TESTED_ON):
+            size = (384, 384 * ids.shape[1] // ids.shape[0]) if len(ids) > 384 else ids.shape
+            _write_photo(out / "annotated" / f"{photo.stem}.webp", resize_image(read_image(photo), size))
+            write_png(out / "annotated" / f"{photo.stem}.png", resize_labels(ids, size).astype(np.uint8))
+    for name, photo in progress.follow(_stills(sources), "collecting photos"):
+        _write_photo(out / "collecting" / name / "000.webp", _framed(read_image(photo)))
+    for name, frames in progress.follow(_clips(sources), "collecting clips"):
+        for index, frame in enumerate(frames):
+            _write_photo(out / "collecting" / name / f"{index:03d}.webp", _framed(frame))
+    (out / "collecting").rename(out / "images")
+
+
+# -- labeling ---------------------------------------------------------------------------------------------------------------------
+
+
+def _shows_a_street(ids: np.ndarray) -> bool:
+    shares = dict(zip(CLASSES, np.bincount(ids.ravel(), minlength=len(CLASSES)) / ids.size, strict=True))
+    return shares["road"] > _LEAST_ROAD and shares["ego vehicle"] < _MOST_HOOD and sum(map(shares.get, _TOWN)) > _LEAST_TOWN
+
+
+def _labeled(photos: Sequence[Path], segmenter: Segmenter, runtime: Runtime) -> Iterator[tuple[Path, np.ndarray]]:
+    def read(photo: Path) -> tuple[Path, tuple[int, int], np.ndarray]:
+        image = read_image(photo)
+        return photo, image.shape[:2], resize_image(image, (_WIDTH // 2, _WIDTH))
+
+    for batch in batched(in_order(read, iter(photos), cpus.available()), 16, strict=False):
+        with runtime.autocast():
+            maps = segmenter.label(runtime.place(torch.from_numpy(np.stack([image for *_, image in batch])))).cpu().numpy()
+        for (photo, size, _), ids in zip(batch, maps, strict=True):
+            yield photo, resize_labels(ids, size).astype(np.uint8)
+
+
+def label(out: Path, segmenter: Segmenter, runtime: Runtime) -> None:
+    """Write `labels` and their table, and remove the stills that show no town street."""
+
+    def write(labeled: tuple[Path, np.ndarray]) -> None:
+        photo, ids = labeled
+        if len(list(photo.parent.iterdir())) > 1 or _shows_a_street(ids):
+            write_png(out / "labels" / photo.parent.name / f"{photo.stem}.png", ids)
+        else:
+            shutil.rmtree(photo.parent)
+
+    photos = sorted((out / "images").glob("*/*.webp"))
+    for _ in progress.follow(in_order(write, _labeled(photos, segmenter, runtime), cpus.available()), "labeling", len(photos)):
+        pass
+    colors = dict(zip(labels.named("cityscapes").names, labels.named("cityscapes").to_dict()["colors"], strict=True))
+    colors["ego vehicle"] = [60, 60, 90]
+    table = {"names": CLASSES, "colors": [colors[name] for name in CLASSES], "values": list(range(len(CLASSES))), "ignore": [255]}
+    durable.write_json(out / "table.json", table)
+
+
+def main() -> None:
+    """Write the data set."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("sources", type=Path)
+    parser.add_argument("-o", "--out", type=Path, required=True)
+    parser.add_argument("--steps", type=int, default=1200, help="of the segmenter's training")
+    parser.add_argument("--dinov2", type=Path, help="its weights, in place of the published small ones")
+    options = parser.parse_args()
+    if not (options.out / "images").exists():
+        collect(options.sources, options.out)
+    if not (options.out / "table.json").exists():
+        with on_device("auto"):
+            backbone = hub.load_dinov2(options.dinov2 or hub.fetch(hub.DINOV2))
+        runtime, annotated = Runtime.choose(), sorted((options.out / "annotated").glob("*.webp"))
+        label(options.out, fine_tuned(backbone, annotated, runtime, options.steps), runtime)
+
+
+if __name__ == "__main__":
+    main()

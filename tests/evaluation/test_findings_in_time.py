@@ -31,7 +31,7 @@ def test_a_black_half_is_a_fault_at_either_end_but_a_short_leader_is_none():
 def test_a_flash_is_reported_at_its_frame():
     frames = pan(16)
     frames[9] += np.minimum(255 - frames[9], 25)
-    assert inspect(frames).findings[0].worst_frame in (9, 10)
+    assert inspect(frames).findings[0].worst_frame == 9
 
 
 @pytest.mark.parametrize("suffix", [".gif", ".webp", ".apng"])

@@ -29,6 +29,7 @@ GRADUAL = 0.2
 def flicker(changes: Changes) -> Iterator[Evidence]:
     """Brightness or color that goes back and forth along the motion; fades and switched lights go one way."""
     swings, even_swings = _swings(changes)
+    bends = np.diff(changes.shift, axis=0, append=0)  # largest in a flash; its steps in and out are equal
     is_firelit = nature.is_firelit(changes)
     color = partial(_color, saturation=length(changes.color[..., 1:]) / changes.color[..., 0].clip(BLACK_LEVELS))
     for kind, part, limit in (("brightness_flicker", _brightness, BRIGHTNESS_FLICKER), ("color_flicker", color, COLOR_FLICKER)):
@@ -37,7 +38,7 @@ def flicker(changes: Changes) -> Iterator[Evidence]:
         is_plain = widespread(counted > limit, changes) | regions(counted > LOCAL_FLICKER * limit, MIN_AREA)
         is_faint = (part(swings) > FAINT_FLICKER * limit) & nature.is_solid(changes) & (counted > 0)
         where = or_else(is_plain, widespread(is_faint, changes))
-        peak = (part(changes.shift) * where).sum(axis=(1, 2))
+        peak = (part(bends) * where).sum(axis=(1, 2))
         yield Evidence.of(kind, levels, where)._replace(levels=levels, peak=peak)
 
 

@@ -187,6 +187,10 @@ class Browser:
         self.call("Input.dispatchKeyEvent", type="keyDown", key=key, code="Space" if key == " " else key, **text)
         self.call("Input.dispatchKeyEvent", type="keyUp", key=key, code="Space" if key == " " else key)
 
+    def insert(self, text: str) -> None:
+        """Type into the field that has the focus."""
+        self.call("Input.insertText", text=text)
+
     def click(self, x: float, y: float) -> None:
         for kind in ("mousePressed", "mouseReleased"):
             self.call("Input.dispatchMouseEvent", type=kind, x=x, y=y, button="left", buttons=1, clickCount=1)
@@ -203,9 +207,9 @@ class Browser:
         box = self.ask(f"document.querySelector({selector!r}).getBoundingClientRect().toJSON()")
         return box["x"] + across * box["width"], box["y"] + down * box["height"]
 
-    def drop(self, file: Path, x: float, y: float) -> None:
-        """Drag a file into the window."""
-        data = {"items": [], "files": [str(file.absolute())], "dragOperationsMask": 1}
+    def drop(self, x: float, y: float, *files: Path) -> None:
+        """Drag files or folders into the window."""
+        data = {"items": [], "files": [str(file.absolute()) for file in files], "dragOperationsMask": 1}
         for kind in ("dragEnter", "dragOver", "drop"):
             self.call("Input.dispatchDragEvent", type=kind, x=x, y=y, data=data)
 

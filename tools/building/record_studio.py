@@ -150,7 +150,7 @@ def tour(recorder: Recorder) -> None:
 def perform(recorder: Recorder, clip: Path, start: Sequence[float], end: Sequence[float]) -> None:
     """The five clicks."""
     page = recorder.page
-    page.drop(clip, *page.place("#dropzone"))
+    page.drop(*page.place("#dropzone"), clip)
     page.wait("document.body.dataset.mode === 'select'")
     page.wait(IS_IDLE)
     places = np.linspace(page.place("#canvas", *start), page.place("#canvas", *end), 8).tolist()

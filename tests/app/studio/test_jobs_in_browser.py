@@ -52,15 +52,12 @@ class User:
 
     def drop(self, *files: Path, on: str = "#dropzone") -> None:
         self.page.ask(f"document.querySelector({on!r}).scrollIntoView({{ block: 'nearest' }})")
-        x, y = self.page.place(on)
-        data = {"items": [], "files": list(map(str, files)), "dragOperationsMask": 1}
-        for kind in ("dragEnter", "dragOver", "drop"):
-            self.page.call("Input.dispatchDragEvent", type=kind, x=x, y=y, data=data)
+        self.page.drop(*self.page.place(on), *files)
         self.num_clicks += 1
 
     def type(self, selector: str, text: str) -> None:
         self.click(selector)
-        self.page.call("Input.insertText", text=text)
+        self.page.insert(text)
         self.page.press("Enter")
         self.num_clicks += 1  # or a click on the button beside it
 

@@ -344,7 +344,7 @@ def test_five_clicks_lead_from_a_clip_to_the_video_without_its_object(
         chromium.open(address, width=1440)
         chromium.call("Page.setDownloadBehavior", behavior="allow", downloadPath=str(tmp_path))
         reach(chromium, "start")
-        chromium.drop(clip, *chromium.place("#dropzone"))
+        chromium.drop(*chromium.place("#dropzone"), clip)
         reach(chromium, "select")
         draw(chromium, *([(0.32, 0.6)] if has_sam else [(0.2, 0.4), (0.45, 0.85)]))  # without SAM, the page asks for a box
         click(chromium, "#track")

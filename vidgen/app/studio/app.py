@@ -36,7 +36,7 @@ from vidgen.app.studio.loops import Loop
 from vidgen.app.studio.messages import describe_failure, describe_invalid
 from vidgen.app.studio.projects import MAX_CLASSES, PaintClass, canvas_size, version_of
 from vidgen.app.studio.state import INCLUDED, Studio
-from vidgen.errors import InputError, OutputError, VidgenError
+from vidgen.errors import CheckpointError, InputError, OutputError, VidgenError
 from vidgen.system.tasks import Task, command_of
 
 
@@ -85,10 +85,9 @@ def create_app(
 
     @app.exception_handler(VidgenError)
     async def refuse(_: Request, error: VidgenError) -> JSONResponse:
-        # The page tries again to save what met a full disk.
-        return JSONResponse(
-            {"error": describe_failure(error, studio.projects.folder)}, 507 if isinstance(error, OutputError) else 400
-        )
+        # The page tries again to save what met a full disk, and offers to try a download again.
+        answer = {"error": describe_failure(error, studio.projects.folder), "may_pass": isinstance(error, CheckpointError)}
+        return JSONResponse(answer, 507 if isinstance(error, OutputError) else 400)
 
     @app.exception_handler(RequestValidationError)
     async def refuse_body(_: Request, error: RequestValidationError) -> JSONResponse:
@@ -114,11 +113,12 @@ def create_app(
     @app.get("/api/progress")
     def progress() -> dict[str, Any]:
         """Of what a slow request is doing, such as a download or a clean plate."""
-        return studio.foreground.progress
+        return next(filter(None, [request.progress for request in studio.requests]), {})
 
     @app.delete("/api/progress")
     def stop_request() -> dict[str, Any]:
-        studio.foreground.stop()
+        for request in studio.requests.copy():
+            request.stop()
         return {}
 
     _add_projects(app, studio)

@@ -115,9 +115,12 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
         if project.details().is_drive is None:
             clip = studio.clip_of(project)
             try:
-                project.update(is_drive=shows_drive(clip.frame(clip.num_frames // 2)))
+                with studio.waiting():  # its download holds up those of other networks
+                    is_drive = shows_drive(clip.frame(clip.num_frames // 2))
             except CheckpointError:
                 return {"is_drive": None}
+            if project.details().is_drive is None:  # or the user has said it meanwhile
+                project.update(is_drive=is_drive)
         return {"is_drive": project.details().is_drive}
 
 

@@ -32,6 +32,11 @@ class Stopped(Exception):
     """A job was stopped."""
 
 
+def is_stop(error: BaseException | None) -> bool:
+    """Tell whether an error is `Stopped`, or wraps that, as the failure of a download does."""
+    return error is not None and (isinstance(error, Stopped) or is_stop(error.__cause__))
+
+
 @dataclass
 class Job:
     """Work in the background, and the display of its progress.
@@ -205,9 +210,10 @@ class Jobs:
             with reservation, progress.shown_on(job):
                 work(job)
             job.state = "done"
-        except Stopped:
-            job.state = "stopped"
         except Exception as error:
+            if is_stop(error):
+                job.state = "stopped"
+                return
             if not isinstance(error, VidgenError | OSError):
                 log.exception("the job %s failed", job.kind)
             job.has_refused_loss = is_refused_loss(error) and not job.allows_loss

@@ -9,7 +9,7 @@ from typing import Literal
 
 from vidgen.app.studio.drafts import Drafts
 from vidgen.app.studio.drawing import Renderer
-from vidgen.app.studio.jobs import Job, Jobs, Stopped
+from vidgen.app.studio.jobs import Job, Jobs, is_stop
 from vidgen.app.studio.projects import Clip, Project, Projects, version_of
 from vidgen.editing.clips import Editor, open_editor
 from vidgen.errors import InputError
@@ -41,7 +41,7 @@ class Studio:
         self.tasks = tasks or {}
         self.model = model
         self.jobs = Jobs(self.projects.folder)
-        self.foreground = Job("request")  # shows the progress of slow requests
+        self.requests: list[Job] = []  # the slow ones that are under way
         self.saving = threading.Lock()
         self.drafts = Drafts()
         self.threads = threads
@@ -74,12 +74,16 @@ class Studio:
     @contextmanager
     def waiting(self) -> Iterator[None]:
         """Show the progress of a request that the user waits for, and end it if the user stops it."""
-        self.foreground.is_stopping = False
+        self.requests.append(request := Job("request"))
         try:
-            with progress.shown_on(self.foreground):
+            with progress.shown_on(request):
                 yield
-        except Stopped:
+        except Exception as error:
+            if not is_stop(error):
+                raise
             raise InputError("Stopped.") from None
+        finally:
+            self.requests.remove(request)
 
     def open_editor(self, project: Project, *, with_model: bool, with_clip: bool = True) -> Editor:
         """The renderer of `vidgen edit` for a project; raises `InputError` if it has no label maps."""

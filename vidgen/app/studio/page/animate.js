@@ -41,7 +41,7 @@ const render = coalesced(async () => {
     if (ticket !== state.ticket) return;
     if (earlier && error instanceof Refusal) saveLoop(earlier, render);
     else showStill();
-    throw error;
+    throw Object.assign(error, earlier && { mayPass: false }); // the change is gone, so there is nothing to try again
   }
 });
 

@@ -49,7 +49,8 @@ export function progressOf({ kind, seconds, draft, progress: reported }) {
   return { ...progress, what };
 }
 
-export const stageOf = ({ what, seconds_left: left }) => `${what}${left ? `, ${duration(left)} left` : ""}`;
+export const stageOf = ({ what = "", done, total, seconds_left: left }) =>
+  `${what.replace(/ \(MB\)$/, total ? `: ${done} of ${total} MB` : "")}${left ? `, ${duration(left)} left` : ""}`;
 
 const lost = (job) => ({ ...job, state: "failed", result: {}, draft: null, error: "The studio was restarted before the work was done." });
 const acceptLoss = () => begin("accept-loss");

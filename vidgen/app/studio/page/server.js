@@ -37,13 +37,13 @@ export const reconnect = coalesced(async () => {
 });
 
 export function failure(status, text) {
-  let message = text;
+  let [message, mayPass] = [text, false];
   try {
-    message = JSON.parse(text).error ?? text;
+    ({ error: message = text, may_pass: mayPass } = JSON.parse(text));
   } catch {
     // plain text
   }
-  return new (status === 400 ? Refusal : Error)(message || `the server answered ${status}`);
+  return Object.assign(new (status === 400 ? Refusal : Error)(message || `the server answered ${status}`), { mayPass });
 }
 
 export const read = async (path) => (await ask(path)).json();

@@ -34,6 +34,7 @@ export const icon = (name) => {
 // `accept()` is the answer to a refused loss, if the text is about one.
 export function say(text, isBad = false, accept = null) {
   Object.assign($("accept"), { hidden: !accept, onclick: accept && guarded(accept) });
+  $("retry").hidden = true;
   $("status").textContent = text;
   $("status").classList.toggle("bad", isBad);
 }
@@ -43,6 +44,7 @@ export const guarded = (action) => async (...values) => {
     return await action(...values);
   } catch (error) {
     say(error.message, true);
+    if (error.mayPass) Object.assign($("retry"), { hidden: false, onclick: () => guarded(action)(...values) });
   }
 };
 

@@ -78,9 +78,9 @@ def check_model(model: Path) -> None:
     """
     if os.path.lexists(Path(paths.expanded(model))) or str(model) in shipped():
         return
-    near = difflib.get_close_matches(str(model), shipped(), n=1)
+    near = difflib.get_close_matches(str(model), shipped(), n=2)
     if near:
-        raise InputError(f"{paths.display(model)}: no such model", hint=f"did you mean {near[0]}?")
+        raise InputError(f"{paths.display(model)}: no such model", hint=f"did you mean {' or '.join(near)}?")
     raise paths.missing(model)
 
 

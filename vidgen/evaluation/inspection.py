@@ -66,7 +66,7 @@ FASTEST_SHARE = 0.05
 END_SECONDS = 5.0
 """The length of the start and of the end whose motion is compared."""
 MIN_MOTION = 2.0
-"""A loss of motion is a share of at least this much, since noise alone gives a still picture up to 0.5."""
+"""A loss of motion is a share of at least this much, since noise alone gives a still picture a motion of up to 1."""
 
 
 class Inspector:

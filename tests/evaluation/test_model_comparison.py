@@ -1,6 +1,7 @@
 """The table of several models, and its files for a paper."""
 
 import csv
+from dataclasses import replace
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -100,7 +101,12 @@ def test_clips_are_compared_at_the_length_of_the_shortest() -> None:
     assert "The first 15 s of clips of 15 to 30 s (320\N{MULTIPLICATION SIGN}176 pixels) are scored by formula 4" in caption
 
 
-def test_no_table_mixes_formulas() -> None:
+def test_no_table_mixes_formulas_or_rates() -> None:
+    rates = {f"{rate} fps": clip(90, frame_rate=rate) for rate in (16.0, 24.0)}
+    stated = {"provenance": measured(2).provenance.model_copy(update={"frame_rate": 16.0})}
+    comparison = compared({name: [report.model_copy(update=stated)] for name, report in rates.items()})
+    with pytest.raises(InputError, match="measured at 16 to 24 fps"):
+        paper_files(replace(comparison, is_stored=True))
     with pytest.raises(InputError, match="drift comes from versions 1 and 2"):
         paper_files(compared({"a": [clip(90)], "b": [clip(80, formulas=FORMULA_SETS[3])]}))
 

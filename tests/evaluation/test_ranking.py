@@ -57,6 +57,7 @@ def test_the_videos_of_two_models_are_paired_by_their_subfolders() -> None:
     [
         ("t2v-1.3B_1_{}_20250301_10150{}", "t2v-14B_1_{}_20250302_18400{}"),
         ("base_{}", "fast_{}"),
+        ("svi_{}_svi", "svi_{}_framepack"),
         ("rank{1}-{0}-0", "{}-7"),
         ("2025-03-01-10:15:0{1}_seed42_{0}", "{}"),
         ("2025-03-01-10:15:0{1}_{0}", "{}-model b-174082410{}"),

@@ -233,7 +233,7 @@ class Finder(Meter):
     def _timeline(self, output: Inspector, duration: float, *, has_steadiness: bool) -> Timeline:
         step = max(math.ceil(duration / MAX_TIMES), 1)
         ends = [*range(step, math.ceil(duration), step), math.inf]
-        scores = {
+        scores: dict[str, list[float | None]] = {
             STEADINESS: [_points(self._steadiness(output, end)[0]) for end in ends if has_steadiness],
             CONSISTENCY: [_points(self._consistency(output, end)) for end in ends],
             DRIFT: [_points(output.drift(end)) for end in ends],

@@ -55,6 +55,7 @@ class ModelComparison:
         unreadable: the error of each video that cannot be read.
         rank_by: the score that decides: "steadiness", "consistency" or "drift".
         is_gated: whether a quality gate is meant for all videos, and so for the unpaired ones too.
+        is_stored: whether the reports were read, and so may have been measured in different ways.
     """
 
     names: tuple[str, ...]
@@ -63,6 +64,7 @@ class ModelComparison:
     unreadable: Sequence[str] = ()
     rank_by: str = STEADINESS
     is_gated: bool = False
+    is_stored: bool = False
 
     def renamed(self, names: Sequence[str]) -> ModelComparison:
         """Give the models other names."""
@@ -301,11 +303,10 @@ def compare_models(
         where = "both" if len(places) == 2 else "all of them"
         hint = f"give the videos of a clip the same name in {where}; to rank all videos instead, name each one"
         raise InputError(f"{' and '.join(map(printable, places))}: no video has the same name in {where}", hint=hint)
-    # Where each model has one video of a prompt, they all go by the first model's name for it.
+    # A prompt with one video of each model goes by the first model's name for it.
     paired = [
-        (Clip(model, group[0][0] if is_single else prompt, group[0][0] if is_single else name, None), folder[name])
+        (Clip(model, prompt if max(map(len, group)) > 1 else group[0][0], name, None), folder[name])
         for prompt, group in shared.items()
-        for is_single in [max(map(len, group)) == 1]
         for model, folder, own in zip(names, folders, group, strict=True)
         for name in own
     ]
@@ -314,7 +315,7 @@ def compare_models(
     reports, unreadable = (known, []) if stored else ranking.measure_all(list(videos), ranking.options_for(rank_by, options))
     clips = [clip._replace(report=reports.get(video)) for clip, video in paired]
     unpaired = [f"{name}/{clip}" for name, each in zip(names, folders, strict=True) for clip in each if each[clip] not in videos]
-    return ModelComparison(names, clips, unpaired, unreadable, rank_by, is_gated)
+    return ModelComparison(names, clips, unpaired, unreadable, rank_by, is_gated, is_stored=bool(stored))
 
 
 def _stored_scores(places: Sequence[str | Path], options: Mapping[str, Any]) -> list[dict[Path, Report]]:

@@ -48,7 +48,7 @@ def group_by_prompt(folders: Sequence[Collection[str]]) -> dict[str, list[list[s
     return groups
 
 
-def _readings(folders: Sequence[Collection[str]]) -> Iterator[list[Words]]:
+def _readings(folders: Sequence[Collection[str]]) -> Iterator[Sequence[Words]]:
     """Yield the words of all names: whole, without times, and then without the names of the models, in two ways."""
     yield [
         {name: _words(_TIME.sub(lambda time: " t" + re.sub(r"\D", "", time[0]) + " ", name)) for name in each} for each in folders
@@ -58,7 +58,9 @@ def _readings(folders: Sequence[Collection[str]]) -> Iterator[list[Words]]:
     # A model's name is in all of its files. Another model has those words in none, or, if a prompt holds one, not in all.
     for in_folder in (_in_any, _in_all):
         common = functools.reduce(operator.and_, map(in_folder, timeless))
-        yield [_without(words, _in_all(words) - common) for words in timeless]
+        # All folders lose such a word, or else it would matter which of two is taken from svi_boat_svi.
+        of_models = {word for words in timeless for word in _in_all(words) - common}
+        yield [_without(words, [word for word in _in_all(words).elements() if word in of_models]) for words in timeless]
 
 
 def _words(name: str) -> list[str]:
@@ -74,10 +76,10 @@ def _in_any(names: Words) -> Counter[str]:
     return functools.reduce(operator.or_, map(Counter, names.values()))
 
 
-def _without(names: Words, unwanted: Counter[str]) -> Words:
+def _without(names: Words, unwanted: Sequence[str]) -> Words:
     rests = {name: list(words) for name, words in names.items()}
     for rest in rests.values():
-        for word in unwanted.elements():
+        for word in unwanted:
             rest.remove(word)
     return rests
 

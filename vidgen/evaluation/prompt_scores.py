@@ -52,12 +52,13 @@ class Clip(NamedTuple):
     @property
     def seconds(self) -> float | None:
         """Its length."""
-        inspection = self.report and self.report.inspection
-        return inspection and self.report and (inspection.duration or self.report.provenance.num_frames / inspection.frame_rate)
+        if self.report is None or (inspection := self.report.inspection) is None:
+            return None
+        return inspection.duration or self.report.provenance.num_frames / inspection.frame_rate
 
     def withheld(self, key: str) -> str | None:
         """Say why it lacks a score; None if it has one."""
-        score = self.report and self.report.all_scores().get(key)
+        score = None if self.report is None else self.report.all_scores().get(key)
         return _NOT_MEASURED if score is None else score.reason if score.value is None else None
 
 
@@ -75,14 +76,14 @@ class PromptScores:
     @cached_property
     def lengths(self) -> tuple[float, float]:
         """The seconds of the shortest and of the longest clip that does not fail."""
-        lengths = [clip.seconds for clip in self._sound if clip.seconds]
+        lengths = [clip.seconds for clip in self._sound or self.clips if clip.seconds]
         return min(lengths, default=0.0), max(lengths, default=0.0)
 
     @cached_property
     def common_seconds(self) -> float:
         """The length at which all are scored; infinite for whole clips, as in stored scores that have no timeline."""
         shortest, longest = self.lengths
-        can_be_cut = self._have_timelines and shortest >= MIN_CUT_SECONDS
+        can_be_cut = self._sound and self._have_timelines and shortest >= MIN_CUT_SECONDS
         return shortest if can_be_cut and longest > SAME_LENGTH_RATIO * shortest else math.inf
 
     @property
@@ -112,8 +113,8 @@ class PromptScores:
         if seconds and report.timeline:
             return report.timeline.lasting_drift(float(seconds), self.common_seconds)
         if seconds:
-            points = [point for curve in report.drift_curves for point in zip(curve.times, curve.values, strict=True)]
-            return float(np.interp(float(seconds), *zip(*points, strict=True))) if points else None
+            points = {time: value for curve in report.drift_curves for time, value in zip(curve.times, curve.values, strict=True)}
+            return float(np.interp(float(seconds), [*points], [*points.values()])) if points else None
         if name == DECAY_ONSET:  # a clip that does not decay counts with the whole length
             onsets = [each.start for each in self.findings(clip) if each.kind == DRIFT]
             return None if report.drift is None else min([*onsets, self.lengths[0]])

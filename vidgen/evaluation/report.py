@@ -267,8 +267,8 @@ class Timeline(_Part):
 
     def at(self, key: str, seconds: float) -> float | None:
         """Interpolate a score; None before its first value."""
-        known = [(time, value) for time, value in zip(self.times, self.scores.get(key, ()), strict=False) if value is not None]
-        return round(float(np.interp(seconds, *zip(*known, strict=True))), 1) if known and seconds >= known[0][0] else None
+        known = {time: value for time, value in zip(self.times, self.scores.get(key, ()), strict=False) if value is not None}
+        return round(float(np.interp(seconds, [*known], [*known.values()])), 1) if known and seconds >= min(known) else None
 
     def lasting_drift(self, seconds: float, end_seconds: float = math.inf) -> float | None:
         """Give the least drift from a time to the end, which is the value of the drift's curve."""

@@ -52,6 +52,13 @@ def test_a_score_that_is_turned_off_cannot_gate() -> None:
         evaluate(pan(2), consistency=False, fail_if=["consistency<50"])
 
 
+@pytest.mark.long
+def test_a_faster_video_is_scored_at_the_common_rate_too(real_weights) -> None:
+    frames = corrupt.wobble(pan(24), 1)
+    own, slower = inspect(frames, assumed_fps=24, fps=24), inspect(frames, assumed_fps=24, fps=24, compare_fps=8)
+    assert slower.consistency < own.consistency
+
+
 def cat(length: int = 10) -> np.ndarray:
     frames = pan(length, photo=skimage.data.rocket())
     frames[:, 18:158, 90:230] = cv2.resize(PHOTO, (140, 140), interpolation=cv2.INTER_AREA)

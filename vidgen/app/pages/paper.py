@@ -23,6 +23,7 @@ from vidgen.evaluation.report import (
     MOTION_LOSS,
     STEADINESS,
     Inspection,
+    Report,
 )
 from vidgen.media.tables import to_csv
 
@@ -44,6 +45,7 @@ _KINDS = {
     "color_flicker": "Flickering in color",
 }
 """The findings that are reliable enough to print. The CSV file has further ones."""
+_FEW_PROMPTS = 6
 _NUM_TIMES = 51
 _LATEX = {
     **{sign: f"\\{sign}" for sign in "&%$#_{}"},
@@ -87,7 +89,8 @@ def paper_files(comparison: ModelComparison) -> dict[str, bytes]:
             raise InputError(
                 f"`paper`: the models cannot be compared: {conflict}", hint="store the scores with `out` and `overwrite`"
             )
-    if rates_differ(rates := _compared_rates(comparison)) and min(rates) >= MIN_COMMON_RATE:
+    rates = [min(own) for name in comparison.names if (own := _compared_rates(comparison.reports_of(name).values()))]
+    if comparison.is_stored and rates_differ(rates) and min(rates) >= MIN_COMMON_RATE:
         hint = f"store all scores again, with `compare_fps` {min(rates):.5g} and `overwrite`"
         raise InputError(f"`paper`: the models were measured at {_span(rates)} fps, which favors the higher rate", hint=hint)
     tables = {"table.csv": _csv(comparison), "table.md": _markdown(comparison), "table.tex": _latex(comparison)}
@@ -123,9 +126,9 @@ def _has_one_scale(comparison: ModelComparison) -> bool:
     return all(each.formulas.get(DRIFT, 1) > 1 for each in _inspections(comparison))
 
 
-def _compared_rates(comparison: ModelComparison) -> list[float]:
-    reports = [each for each in comparison.reports.values() if each.provenance.frame_rate and each.steadiness is not None]
-    return [each.inspection.compared_rate or each.inspection.frame_rate for each in reports if each.inspection]
+def _compared_rates(reports: Iterable[Report]) -> list[float]:
+    timed = [each for each in reports if each.provenance.frame_rate and each.steadiness is not None]
+    return [each.inspection.compared_rate or each.inspection.frame_rate for each in timed if each.inspection]
 
 
 def _span(values: Sequence[float]) -> str:
@@ -187,6 +190,7 @@ def _coverage(comparison: ModelComparison) -> Iterator[str]:
     first = next(iter(means.values()), [comparison.rows[0].failed])
     count = first[0].num_prompts
     intervals = f", with {CONFIDENCE:.0%} intervals from resampling the prompts" if count > 1 else ""
+    intervals += " (of so few, about their range)" * (1 < count < _FEW_PROMPTS)
     yield f"Means over {_counted([count], 'prompt')} ({_counted([each.num_clips for each in first], 'clip')} per model){intervals}."
     for key, (mean, *_) in means.items():
         if mean.num_prompts != count:
@@ -202,16 +206,16 @@ def _conditions(comparison: ModelComparison) -> str:
     if scores.is_cut:
         what = f"The first {_span([scores.common_seconds])} s of clips of {_span(scores.lengths)} s"
     own = [each.frame_rate for each in inspections]
-    rates = _span(_compared_rates(comparison) or own)
+    rates = _span(_compared_rates(comparison.reports.values()) or own)
     rate = f"{_span(own)} fps"
     if rates != _span(own):
         rate += f" and again at {rates} fps, where the lower steadiness and consistency count"
     sizes = sorted({tuple(size[::-1]) for report in comparison.reports.values() if (size := report.provenance.own_size)})
     extremes = dict.fromkeys("\N{MULTIPLICATION SIGN}".join(map(str, size)) for size in sizes[:1] + sizes[-1:])
-    size = f" ({' to '.join(extremes)} pixels)" if sizes else ""
+    pixels = f" ({' to '.join(extremes)} pixels)" if sizes else ""
     formula = next((number for number, versions in FORMULA_SETS.items() if versions == inspections[0].formulas), None)
     version = f"formula {formula}" if formula else "an earlier formula"
-    return f"{what}{size} are scored by {version} of vidgen, at {rate}."
+    return f"{what}{pixels} are scored by {version} of vidgen, at {rate}."
 
 
 def _meanings(comparison: ModelComparison) -> Iterator[str]:
@@ -222,16 +226,18 @@ def _meanings(comparison: ModelComparison) -> Iterator[str]:
         yield f"A clip without decay counts with an onset of {_span(comparison.scores.lengths[:1])} s."
     if count := len(comparison.scores.failures):
         yield f"A clip that fails, such as a blank, still or unreadable one, counts with the worst scores ({count} in all)."
-    if count or _KINDS.keys() & comparison.rows[0].findings.keys():
-        yield "The last columns without intervals are shares of clips."
+    if MOTION_LOSS in keys:
+        yield "Motion loss compares the end with the start, and is negative for a gain."
+    if titles := [title for kind, title in _KINDS.items() if kind in comparison.rows[0].findings]:
+        yield f"The shares of clips ({', '.join(titles).lower()}) count moderate and severe findings."
     yield "The best values are bold."
 
 
 def _ranking(comparison: ModelComparison) -> Iterator[str]:
     if sum(row.place is not None for row in comparison.rows) < 2:
         return
-    pairs = "; ".join(" and ".join(map(printable, pair)) for pair in comparison.within_chance())
-    test = f"cannot tell apart {pairs}" if pairs else "tells all of them apart"
+    pairs = ", or ".join(" from ".join(map(printable, pair)) for pair in comparison.within_chance())
+    test = f"cannot tell {pairs}" if pairs else "tells all of them apart"
     yield f"Models are ordered by {comparison.rank_by}, in which a paired t-test {test}."
     yield from comparison.doubts()
 

@@ -109,6 +109,7 @@ BLACK = patches(8)._replace(colors=np.zeros((NUM_PATCHES, 3)), detail=np.zeros(N
         ([(patches(), 4), (patches(1), 4)], None),  # an edit
         ([(patches(), 3), (patches(RUIN), 1), (patches(), 3)], None),  # a hand before the lens
         ([(patches(), 20), (BLACK, 3)], None),  # the end of a film
+        ([(patches(), 3), (patches(1), 3), (BLACK, 3)], None),
         ([(patches(), 3), (BLACK, 3), (patches(1), 3)], None),
         ([(patches(RUIN), 4), (BLACK, 4)], None),  # an abstract film
     ],

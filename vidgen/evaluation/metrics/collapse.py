@@ -23,7 +23,7 @@ MAX_FALLING_SECONDS = 3.0
 MIN_SECONDS, MIN_FINAL_SECONDS = 2.0, 0.5
 """For which a ruin lasts, within a video and at its end. A whip pan or a hand before the lens is shorter."""
 MIN_BLANK_SHARE = 0.25
-"""Of a video, for which a blank ruin lasts at its end. Editors also cut or fade to black, but not for long."""
+"""Of a video of one scene, for which a blank ruin lasts at its end. Editors also cut or fade to black."""
 BLANK_LIGHTNESS = 5.0
 """The most that a blank frame differs from black or white, in CIELAB's L."""
 _GRID, _SIZE = (10, 10), (140, 140)
@@ -44,6 +44,7 @@ class CollapseFinder:
         self._recent: deque[Key] = deque()
         self._ruin: tuple[Key, Key] | None = None
         self._is_blank = False
+        self._is_edited = False
         self._found: Collapse | None = None
 
     def add(self, key: Key) -> None:
@@ -56,20 +57,21 @@ class CollapseFinder:
             self._end_ruin(key.seconds, np.inf if self._is_blank else MIN_SECONDS)
         elif self._ruin is not None:
             self._is_blank &= _is_blank(key.patches)
-        elif self._begins_ruin(key.patches):
-            self._ruin, self._is_blank = (self._recent[-1], key), _is_blank(key.patches)
+        elif self._recent and scene_distance(self._recent[0].patches, key.patches) > OTHER_SCENE_DISTANCE:
+            self._begin_scene(key)
         self._recent.append(key)
 
     def finish(self, seconds: float) -> Collapse | None:
         """Give the first collapse of a video that ends at this time."""
-        self._end_ruin(seconds, max(MIN_SECONDS, MIN_BLANK_SHARE * seconds) if self._is_blank else MIN_FINAL_SECONDS)
+        min_blank_seconds = np.inf if self._is_edited else max(MIN_SECONDS, MIN_BLANK_SHARE * seconds)
+        self._end_ruin(seconds, min_blank_seconds if self._is_blank else MIN_FINAL_SECONDS)
         return self._found
 
-    def _begins_ruin(self, patches: Patches) -> bool:
-        if not self._recent:
-            return False
-        before = self._recent[0].patches
-        return scene_distance(before, patches) > OTHER_SCENE_DISTANCE and self._is_ruin(patches) and not self._is_ruin(before)
+    def _begin_scene(self, key: Key) -> None:
+        if not self._is_ruin(key.patches):
+            self._is_edited = True
+        elif not self._is_ruin(self._recent[0].patches):
+            self._ruin, self._is_blank = (self._recent[-1], key), _is_blank(key.patches)
 
     def _end_ruin(self, seconds: float, min_seconds: float) -> None:
         if self._ruin is not None and seconds - self._ruin[1].seconds >= min_seconds:

@@ -123,7 +123,7 @@ def _routes(page: LivePage) -> FastAPI:
     def index() -> Response:
         nonce = secrets.token_urlsafe(16)
         height, width = page.camera_size or (0, 0)
-        camera = {"camera": page.camera_size is not None, "width": width, "height": height}
+        camera: dict[str, Any] = {"camera": page.camera_size is not None, "width": width, "height": height}
         text = render("live.html.j2", model=page.title, runtime=page.runtime, query=page.query, nonce=nonce, **camera)
         policy = (
             f"default-src 'none'; script-src 'nonce-{nonce}'; style-src 'unsafe-inline'; img-src 'self' blob: data:; "

@@ -42,8 +42,8 @@ def drift_of_models(models: Mapping[str, Mapping[float, Estimate]], kind: Litera
     lines = []
     for points, color, marker in zip(models.values(), cycle(_COLORS), cycle(_MARKERS)):
         times, means = list(points), [each.mean for each in points.values()]
-        bounds = zip(*(each.interval or (each.mean, each.mean) for each in points.values()), strict=True)
-        axes.fill_between(times, *bounds, color=color, alpha=0.15, linewidth=0)
+        lows, highs = zip(*(each.interval or (each.mean, each.mean) for each in points.values()), strict=True)
+        axes.fill_between(times, lows, highs, color=color, alpha=0.15, linewidth=0)
         marked = slice((len(times) - 1) % 5, None, 5)
         lines += axes.plot(times, means, color=color, marker=marker, markevery=marked, markersize=4, clip_on=False)
     axes.set(xlim=(0, max(map(max, models.values()))), ylim=(0, max(axes.get_ylim()[1], 1.2 * DECAYED)))

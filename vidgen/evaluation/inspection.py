@@ -331,10 +331,13 @@ class Inspector:
             self._add_key(meter.add(self._frame, seconds, pixels, changes, self.tracker.flow))
 
     def _add_key(self, key: Key | None) -> None:
-        if key is not None:
-            self._drift.add(key)
-            if self._collapses is not None:
-                self._collapses.add(key)
+        if key is None:
+            return
+        self._drift.add(key)
+        if self._consistency is not None and self._drift.is_at_start:
+            self._consistency.begin_shot(key.seconds)
+        if self._collapses is not None:
+            self._collapses.add(key)
 
     def _finish_long_video(self) -> None:
         if self._consistency is not None:

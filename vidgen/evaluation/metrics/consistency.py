@@ -32,7 +32,7 @@ from vidgen.media.imaging.motion import resized_flow, stays_inside, warp
 
 INTERVAL_SECONDS = 0.3
 SAMPLED_INTERVALS = 8
-"""One of so many is measured, except at the start of a video and after a jump."""
+"""One of so many is measured, except at the start of a shot and after a jump."""
 NUM_PATCHES = 100
 """With this interval, they cost about as much as the rest of an evaluation."""
 PATCH_PIXELS = 14
@@ -170,12 +170,16 @@ class ConsistencyMeter:
         return described
 
     def sample_closely(self, seconds: float) -> Key | None:
-        """Measure every interval of a shot that may begin at this time. Returns the last frame, if the sampling has passed it."""
+        """Measure every interval for a while after a jump at this time. Returns the last frame, if the sampling has passed it."""
         was_dense, self._dense_seconds = seconds < self._dense_seconds, max(self._dense_seconds, seconds + START_SECONDS)
         has_changed = self._num_skipped or self._changed_levels >= REPEAT_LEVELS
         if self._covers_shots:  # the steps of a dissolve are not added
             self._changed_levels = np.inf
         return self._described(self._unsampled) if self._unsampled and has_changed and not was_dense else None
+
+    def begin_shot(self, seconds: float) -> None:
+        """Measure every interval at the start of a shot, as at that of the video."""
+        self._dense_seconds = max(self._dense_seconds, seconds + MIN_VIDEO_SECONDS)
 
     def score(self, edits: Sequence[int], stalled_share: float, drift: float | None = None, stop: float = np.inf) -> Score:
         """Give the consistency of the frames before `stop`, or the reason why there is none; `edits` are `deliberate_cuts`."""

@@ -171,6 +171,11 @@ class DriftMeter:
         self._start, self._window, self._points = [], deque(), []
 
     @property
+    def is_at_start(self) -> bool:
+        """Whether the last frame has begun a shot."""
+        return len(self._start) == 1 and not self._window
+
+    @property
     def _latest(self) -> Key:
         return (self._window or self._start)[-1]
 

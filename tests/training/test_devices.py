@@ -19,7 +19,7 @@ from vidgen.app import cli
 from vidgen.data.drives import Drive
 from vidgen.media.images import read_image, write_png
 from vidgen.models.networks.compact import LabelWindow, default_blocks, default_widths
-from vidgen.models.networks.features import Vgg19Features
+from vidgen.models.networks.features import Vgg16Features, Vgg19Features
 from vidgen.models.runtime import Runtime, bf16_is_fast
 from vidgen.models.vid2vid.blocks.anchor import Anchor
 from vidgen.models.vid2vid.generators.compact import ClipGenerator, PastRules
@@ -52,7 +52,11 @@ SCALES = ["model.generator.num_scales=2", f"model.schedules=[{{{SHORT}}}, {{{SHO
 UNRENDERED = ["data.target=images", "data.condition.labels.folder=labels", "data.condition.instances=labels"]
 UNRENDERED += ["data.flow=null", "data.occlusion=null", "data.validation=null"]
 NARROW = ["model.generator.base_channels=4", "model.generator.mid_channels=64", "data.width=256", "data.height=256"]
+UNET = [TABLE, "model.generator.channels=[8, 16, 16]", "model.schedules.0.clip_frames=2", "model.discriminators.base_channels=4"]
+UNET += ["model.generator.feature_networks=[vgg16]", "train.pretrained={vgg16: vgg16.pth}"]
 RECIPES = {
+    "vid2vid/street_photos": (UNET, LABELS),
+    "vid2vid/street_photos_1024": ([*UNET, "model.generator.enhancer_rows=64"], LABELS),
     "vid2vid/camvid_lean": ([*STREET, *CROPS, "data.frames=0:12", "data.held_out=12:14"], LABELS),
     "vid2vid/one_clip_lean": ([TABLE, "data.condition.labels.folder=labels", "data.target=images", *CROPS], LABELS),
     "vid2vid/camvid_full": ([*STREET, *CROPS], LABELS),
@@ -118,6 +122,7 @@ def _street(tmp_path_factory):
             write_png(root / folder / "street" / f"{index:03d}.png", picture)
     torch.manual_seed(0)
     torch.save(Vgg19Features().state_dict(), root / "vgg19.pth")
+    torch.save(Vgg16Features().state_dict(), root / "vgg16.pth")
     return root
 
 

@@ -4,6 +4,7 @@ import json
 import shutil
 from pathlib import Path
 
+import numpy as np
 import pytest
 
 import vidgen
@@ -11,6 +12,7 @@ from tests.folder_layouts import COLOR, GRAY, OTHER, STILLS, THIRD, graded, of_s
 from tests.paired_scenes import panning
 from vidgen.app import cli
 from vidgen.errors import InputError
+from vidgen.media.images import write_png
 from vidgen.models.vid2vid.settings import Config
 from vidgen.models.vid2vid.settings.paired import PairedSettings
 from vidgen.system.config import dump
@@ -193,3 +195,36 @@ def test_a_layout_trains_resumes_and_translates(files, given, run):
 def test_a_stored_plan_keeps_its_doubt_about_the_direction(tmp_path):
     (tmp_path / "plan.json").write_text('{"format": "plan 1", "reasons": [], "warnings": [], "reminders": ["may be backward"]}')
     assert Folder(tmp_path).read_reminders() == ["may be backward"]
+
+
+def _fine_tuning(size, gpu_bytes=None, lengths=(8,)):
+    """The settings with which a small unet goes on learning from labeled clips of a (height, width)."""
+    for clip, length in enumerate(lengths):
+        for index in range(length):
+            labels = (np.indices(size)[1] > 40 + index).astype(np.uint8)
+            write_png(Path(f"data/labels/{clip}/{index}.png"), labels)
+            write_png(Path(f"data/images/{clip}/{index}.png"), np.uint8([[20, 90, 200], [220, 120, 40]])[labels])
+    unet = load_run_config(Path("vid2vid/street_photos"), ["model.generator.channels=[8, 16]"]).model
+    return plan(survey(Path("data")), Request(gpu_bytes=gpu_bytes), InitialModel(unet, 256)).settings
+
+
+def test_on_a_cpu_a_unet_is_fine_tuned_on_crops_and_keeps_the_stills_among_clips():
+    settings = _fine_tuning((360, 480), lengths=(8, 1))
+    assert (settings.model.generator.channels, settings.model.generator.feature_networks) == ((8, 16), ("resnet18",))
+    assert (settings.data.width, settings.data.height, settings.data.crop_width) == (480, 352, 224)
+    assert (settings.train.batch_size, settings.data.max_kept_frames) == (1, None)
+
+
+@pytest.mark.parametrize(
+    ("size", "gigabytes", "expected"),
+    [
+        ((256, 512), 80, (512, 16, None)),
+        ((256, 512), 6, (512, 4, None)),
+        ((512, 1024), 80, (1024, 4, 448)),
+        ((512, 1024), 8, (576, 4, None)),
+    ],
+)
+def test_the_memory_of_a_gpu_chooses_batch_and_size(size, gigabytes, expected):
+    settings = _fine_tuning(size, gigabytes * 10**9)
+    assert (settings.data.width, settings.train.micro_batch_size, settings.model.generator.enhancer_rows) == expected
+    assert settings.data.crop_width is None

@@ -95,6 +95,12 @@ def choose_device(name: str) -> torch.device:
     return _best_device() if name == "auto" else _named_device(name)
 
 
+def gpu_memory(name: str) -> int | None:
+    """Return the bytes of memory of a device by its name, if it is a CUDA device."""
+    device = torch.device("cpu") if name == "auto" and not torch.cuda.is_available() else choose_device(name)
+    return torch.cuda.get_device_properties(device).total_memory if device.type == "cuda" else None
+
+
 @dataclass(frozen=True)
 class Runtime:
     """A device and a precision. Weights stay float32; convolutions can run in bf16 under autocast."""

@@ -18,7 +18,7 @@ from vidgen.training.survey.doubts import Doubt
 
 @dataclass(frozen=True)
 class Request:
-    """The options of `train` that shape a run."""
+    """The options of `train` that shape a run, and the memory of its GPU, if it has one."""
 
     sets: Sequence[str] = ()
     steps: int | None = None
@@ -26,6 +26,7 @@ class Request:
     init: Path | None = None
     texture: bool = False
     has_time_limit: bool = False
+    gpu_bytes: int | None = None
 
     @property
     def changes(self) -> list[str]:
@@ -174,4 +175,4 @@ def _recipe(subject: Survey | Recipe, request: Request, initial: InitialModel | 
     if isinstance(subject, Recipe):
         return subject
     model, rows = (None, None) if initial is None else (initial.config, initial.rows)
-    return recipe_for(subject, texture=request.texture, initial=model, rows=rows, sets=request.sets)
+    return recipe_for(subject, texture=request.texture, initial=model, rows=rows, sets=request.sets, gpu_bytes=request.gpu_bytes)

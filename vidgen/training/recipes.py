@@ -33,6 +33,15 @@ OF_LABELS, OF_EDGES, OF_STILLS = "vid2vid/one_clip_lean", "vid2vid/one_clip", "p
 OF_STREETS, OF_RETOUCHING = "vid2vid/street_enhancer", "sims/street"
 OF_PAIRS, OF_TEXTURED_PAIRS = "vid2vid/paired", "vid2vid/paired_texture"
 OF_UPSCALING, OF_TEXTURED_UPSCALING = "vid2vid/paired_upscale", "vid2vid/paired_upscale_texture"
+OF_STREET_CLIPS, OF_STREET_CLIPS_ON_GPUS = "vid2vid/street_clip", "vid2vid/street_clip_gpu"
+_UNET_PIXELS, _UNET_SIDES, _UNET_CROP = 480 * 352, range(64, 1025, 32), {"width": 224, "height": 160}
+_ENHANCED_PIXELS, _ENHANCED_SIDES, _ENHANCER_ROWS = 1024 * 512, range(448, 1281, 64), 448
+_BYTES_PER_TRAINED_PIXEL = 11_000
+"""What a stream of vid2vid/street_clip_gpu takes on a GPU, with room for the frames and the weights."""
+_BATCH_SIZES, _LEAST_ENHANCED_BATCH = (16, 8, 4, 2, 1), 4
+_MOST_STREAMED_PIXELS = 6000 * 512 * 256
+_FRAMES_PER_SCHEDULE = 500
+"""A larger data set gets a longer schedule on a GPU, by the root."""
 _STREET_CANVASES = 96
 _STREET_STILL_EPOCHS = 2000
 """Single frames teach a look at half the cost, and the included generator knows motion already."""
@@ -54,6 +63,7 @@ _TWO_SCALE_STEP = 32
 """The sides of a compact generator with two scales are multiples of this."""
 _WHY_ANOTHER_MODEL = "the recipe made for such data is not used, since the initial model or the settings belong to another one"
 _MOTION_OF_STREETS = "its videos get their motion from the geometry of their label maps"
+_KNOWS_STREETS = "it starts from weights that know real streets, and its model holds no real frame"
 _WILDCARD = re.compile(r"[._ -]*(%0?\d*d\b|\*)[._ -]*")
 _ROUNDING = 0.05
 """Change of the aspect that comes from rounding the sides."""
@@ -224,19 +234,28 @@ def choose(
 
 
 def recipe_for(
-    found: Survey, *, texture: bool = False, initial: ModelConfig | None = None, rows: int | None = None, sets: Sequence[str] = ()
+    found: Survey,
+    *,
+    texture: bool = False,
+    initial: ModelConfig | None = None,
+    rows: int | None = None,
+    sets: Sequence[str] = (),
+    gpu_bytes: int | None = None,
 ) -> Recipe:
     """Choose the configuration for some data, unless an initial model or the user's settings ask for another kind of model.
 
     Args:
         initial, rows: the model that the run starts from, and the height at which it was trained.
         sets: the user's `key=value` changes.
+        gpu_bytes: the memory of the GPU that trains; None for a CPU.
 
     Raises:
         ConfigError, InputError: see `choose`; or the data do not suit the initial model.
     """
     _check_texture(found, texture, is_paired=found.is_paired)
     own = {} if initial is None else initial.recipes()
+    if "labeled_frames" in own and found.data.condition.labels is not None:
+        return _for_unet(found, initial, gpu_bytes)
     if found.is_rendered:
         if "rendered_drives" in own:
             return _for_rendered_drives(found, own["rendered_drives"])
@@ -427,6 +446,32 @@ def _for_streets(found: Survey, configuration: str) -> Recipe:
     """Choose the values that fine-tune the included street on a labeled data set."""
     values = _values_of_frames(found, *_street_size(found.sequences[0].target.size)) | _fine_tuning(found, library="data")
     return _recipe(found, configuration, values, _described(found), _MOTION_OF_STREETS)
+
+
+def _for_unet(found: Survey, initial: ModelConfig | None, gpu_bytes: int | None) -> Recipe:
+    """Choose the values that fine-tune the generator unet: on crops for a CPU, and on as many whole frames as a GPU holds."""
+    _check_length(found)
+    size, num_frames = found.sequences[0].target.size, sum(clip.num_frames for clip in found.sequences)
+    width, height = work_size(size, min(math.prod(size), _UNET_PIXELS), _UNET_SIDES)
+    values = {} if initial is None else dict(initial.tuning_values(()))
+    values |= {} if found.has_motion else {"model.generator.flow_epochs": 0}
+    if min(clip.num_frames for clip in found.sequences) < MIN_FRAMES:  # excerpts would leave out the stills among clips
+        values["data.max_kept_frames"] = None
+    if gpu_bytes is None:
+        values |= {f"data.crop_{name}": min(_UNET_CROP[name], side) for name, side in (("width", width), ("height", height))}
+        return _recipe(found, OF_STREET_CLIPS, _values_of_frames(found, width, height) | values, _described(found), _KNOWS_STREETS)
+
+    most_pixels = gpu_bytes // _BYTES_PER_TRAINED_PIXEL
+    if size[0] >= _ENHANCER_ROWS and most_pixels >= _LEAST_ENHANCED_BATCH * _ENHANCED_PIXELS:
+        width, height = work_size(size, min(math.prod(size), _ENHANCED_PIXELS), _ENHANCED_SIDES)
+        values["model.generator.enhancer_rows"] = _ENHANCER_ROWS
+        most_pixels = _LEAST_ENHANCED_BATCH * width * height
+    count = next((count for count in _BATCH_SIZES if count * width * height <= most_pixels), 1)
+    values.setdefault("data.max_kept_frames", _MOST_STREAMED_PIXELS // (width * height))
+    values |= {"train.batch_size": count, "train.micro_batch_size": count}
+    values["train.steps_per_epoch"] = max(1, round(math.sqrt(num_frames / _FRAMES_PER_SCHEDULE)))
+    values, fit = _values_of_frames(found, width, height) | values, f"{count} clips at once fit into {gpu_bytes / 1e9:.0f} GB"
+    return _recipe(found, OF_STREET_CLIPS_ON_GPUS, values, _described(found), _KNOWS_STREETS, fit)
 
 
 def _for_rendered_clips(found: Survey, configuration: str) -> Recipe:

@@ -12,7 +12,7 @@ from typing import Any
 import torch
 
 from vidgen.errors import CheckpointError, ConfigError
-from vidgen.models.runtime import Precision, Runtime
+from vidgen.models.runtime import Precision, Runtime, gpu_memory
 from vidgen.models.weights.model_file import read_card
 from vidgen.system.config import find, shipped
 from vidgen.training import parallel, preflight, recipes, replacing, run
@@ -97,7 +97,7 @@ def train(
     if resume and overwrite:
         raise ConfigError("`resume` continues a run, and `overwrite` discards it", hint="leave out one of them")
     overwrite = overwrite and not parallel.is_restart()  # after a restart, the folder holds the run that this call began
-    request = Request(sets, steps, precision, init, texture, has_time_limit=time_limit_seconds is not None)
+    request = Request(sets, steps, precision, init, texture, time_limit_seconds is not None, gpu_memory(device))
     control = Control(started, time_limit_seconds, stop_after_seconds, resume, overwrite, requeue, init)
 
     subject, folder = _subject_and_folder(config, out, target, upscale, request)

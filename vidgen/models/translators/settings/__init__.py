@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 Count = Annotated[int, Field(ge=1)]
 Weight = Annotated[float, Field(ge=0)]
-Material = Literal["pairs", "labeled_clips", "streets", "filmed_drives", "rendered_drives"]
+Material = Literal["pairs", "labeled_clips", "labeled_frames", "streets", "filmed_drives", "rendered_drives"]
 """The kinds of data that a model can have a recipe for. A model that has one for filmed drives learns from no other footage."""
 
 

@@ -1,7 +1,7 @@
 """The settings of the U-Net that draws frames from label maps."""
 
-from collections.abc import Mapping
-from typing import Annotated, Literal, Self
+from collections.abc import Mapping, Sequence
+from typing import Annotated, Any, Literal, Self
 
 from pydantic import Field
 
@@ -33,7 +33,10 @@ class UnetSettings(GeneratorSettings):
     """The pretrained networks whose features the image discriminators see. The first one also gives the perceptual loss."""
 
     def recipes(self) -> Mapping[Material, str]:
-        return {"labeled_clips": "vid2vid/street_clip", "streets": "vid2vid/street_clip"}
+        return {"labeled_frames": "vid2vid/street_clip"}
+
+    def tuning_values(self, traffic_labels: Sequence[int]) -> Mapping[str, Any]:
+        return {"channels": list(self.channels)}
 
     def check(self, config: BaseConfig) -> None:
         super().check(config)

@@ -16,9 +16,13 @@ from vidgen.inference.model import Options
 from vidgen.labeling import street
 from vidgen.media import images, labels
 from vidgen.media.frames import open_source
+from vidgen.media.labels import named
+from vidgen.models.weights.files import pack
+from vidgen.models.weights.model_file import ModelCard
 from vidgen.streets import looks
 from vidgen.streets.library.index import NO_PHOTO
 from vidgen.system import durable
+from vidgen.training.settings import load_run_config
 
 STORED = Path(__file__).parents[1] / "fixtures" / "streets"
 AS_CITYSCAPES = np.array([23, 11, 17, 7, 8, 21, 35, 26, 24], np.uint8)
@@ -128,6 +132,24 @@ def red_photos(tmp_path, monkeypatch):
     for number, size in enumerate([(144, 240), (160, 240)]):
         images.write_png(tmp_path / "red" / f"{number}.png", drive(5, 1, size)[0].image // np.uint8([1, 3, 3]))
     return tmp_path / "red"
+
+
+@pytest.mark.long
+def test_a_unet_takes_the_colors_of_photos_and_keeps_nothing_of_them(red_photos, tmp_path):
+    config = load_run_config(Path("vid2vid/street_photos"), ["model.generator.channels=[8, 8]"]).model.for_use()
+    table = named("cityscapes")
+    card = ModelCard(
+        config.model_copy(update={"num_labels": table.num_classes}), {"labels": {"table": "cityscapes"}}, table, (64, 128)
+    )
+    (tmp_path / "unet.safetensors").write_bytes(pack(card.build().state_dict(), card.metadata()))
+    plain = vidgen.load(tmp_path / "unet.safetensors")
+    red = vidgen.street_like(red_photos, model=plain)
+    sky = red.translator.network.look[0, table.names.index("sky")]
+    assert sky[0] > sky[1:3].max() + 0.3
+    assert not plain.translator.network.look.any()
+    assert not (tmp_path / "cache").exists()
+    labels = np.full((64, 128), table.names.index("sky"), np.uint8)
+    assert (red.session((64, 128)).step(labels) != plain.session((64, 128)).step(labels)).any()
 
 
 @pytest.mark.long

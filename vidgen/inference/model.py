@@ -8,7 +8,7 @@ from __future__ import annotations
 import copy
 import math
 import time
-from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, nullcontext
 from dataclasses import replace
 from fractions import Fraction
@@ -212,6 +212,22 @@ class Model:
             ConfigError: see `translator`.
         """
         return self._torch.runtime
+
+    @property
+    def takes_looks(self) -> bool:
+        """Whether `in_look_of` can give it another look."""
+        return self._parts is not None and self._parts.translator.takes_looks
+
+    def in_look_of(self, photos: Iterable[tuple[np.ndarray, np.ndarray]]) -> Model:
+        """Return a copy that draws in the look of some photos, uint8 [H,W,3], with their class ids [H,W]."""
+        import torch
+
+        from vidgen.inference.backends.pytorch import TorchBackend
+
+        parts = replace(self._torch, translator=copy.deepcopy(self.translator))
+        pairs = ((pixels.normalize(image.transpose(2, 0, 1)), ids) for image, ids in photos)
+        parts.translator.adopt_look([parts.runtime.place(torch.from_numpy(array))[None] for array in pair] for pair in pairs)
+        return Model(self.facts, TorchBackend(parts.translator, parts.runtime), self.choice, self.path, self.sha256, parts)
 
     @property
     def _torch(self) -> TorchParts:

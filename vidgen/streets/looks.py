@@ -8,7 +8,7 @@ import json
 import logging
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, overload
 
 import numpy as np
 
@@ -19,11 +19,11 @@ from vidgen.inference.model import Model
 from vidgen.inference.options import needs_renderer
 from vidgen.media import images, paths
 from vidgen.media.frames import files_read, list_sources, open_source
-from vidgen.media.imaging.conditions import resize_image
+from vidgen.media.imaging.conditions import resize_image, resize_labels
 from vidgen.media.imaging.masks import grown
 from vidgen.media.label_names import nearest_classes
 from vidgen.media.label_roles import NO_CLASS, Role, roles_of
-from vidgen.media.labels import LabelTable
+from vidgen.media.labels import IGNORED, LabelTable
 from vidgen.media.photo_sets.files import Name
 from vidgen.media.photo_sets.looks import Look, look_of_pixels
 from vidgen.media.photo_sets.roles import role_by_name
@@ -54,7 +54,11 @@ _MAX_CACHED = 20
 """Looks, of about 3 MB each, and as many labeled drives."""
 
 
-def street_like(footage: Footage, *, model: Model | None = None) -> StreetModel:
+@overload
+def street_like(footage: Footage, *, model: StreetModel | None = None) -> StreetModel: ...
+@overload
+def street_like(footage: Footage, *, model: Model) -> Model: ...
+def street_like(footage: Footage, *, model: Model | None = None) -> Model:
     """A street model with the town, the weather and the light of some footage.
 
     The first call labels up to 16 stills of each clip, and keeps them in vidgen's cache folder. What they lack or show badly comes
@@ -64,21 +68,31 @@ def street_like(footage: Footage, *, model: Model | None = None) -> StreetModel:
         >>> vidgen.street_like("drive.mp4").translate("labels.mkv").save("street.mp4")  # doctest: +SKIP
 
     Args:
-        model: the street model whose generator is used; by default the included one.
+        model: the street model whose generator is used; by default the included one. `street-photos` takes only the color and
+            the amount of detail of each class, and nothing is kept.
 
     Raises:
         InputError: some footage cannot be read, or none of it shows a street.
         ConfigError: the model is no street model.
         CheckpointError: DINOv2 is not on this machine, and cannot be downloaded.
     """
-    model = street_model(model, "like")
+    if model is None or not model.takes_looks:
+        model = street_model(model, "like")
     assert model.table is not None
     given = [footage] if isinstance(footage, str | Path) else footage
     clips = [clip for where in given for clip in footage_clips(where)]
     if not clips:
         raise InputError("`like`: needs a driving video or photos of streets, but got none")
+    if not isinstance(model, StreetModel):
+        return model.in_look_of(_at_size_of(photo, model) for photo in _photos(clips, model.table))
     name = ", ".join(map(paths.display, given))
     return model.with_library(_cached_library(clips, model.table, name))
+
+
+def _at_size_of(photo: Photo, model: Model) -> tuple[np.ndarray, np.ndarray]:
+    """Return a photo and its class ids at the size of a model's training, at which its detail counts."""
+    ids = resize_labels(photo.labels, model.trained_size).astype(np.int64)
+    return resize_image(photo.image, model.trained_size), np.where(ids == NO_CLASS, IGNORED, ids)
 
 
 def footage_clips(where: str | Path) -> list[Path]:

@@ -31,8 +31,8 @@ def _labels(num_frames=3, scale=1):
 
 
 @torch.no_grad()
-def _frames(model, labels, **tensors):
-    return model.eval().translate(Condition(whole_video=tensors, labels=labels, **tensors))[0]
+def _frames(model, labels):
+    return model.eval().translate(Condition(labels=labels))[0]
 
 
 def test_a_look_has_the_color_and_the_detail_of_each_class_that_is_in_view():
@@ -72,12 +72,12 @@ def test_an_exported_step_gives_the_frames_of_translate():
         torch.testing.assert_close(frame[:, 0], expected[:, time], atol=1e-5, rtol=0)
 
 
-def test_a_given_look_replaces_that_of_the_training():
-    model, looks = build(_config()), torch.rand(1, CLASSES, 5)
-    own, given = _frames(model, _labels(1)).frames, _frames(model, _labels(1), looks=looks).frames
-    model.network.look.copy_(looks)
-    assert not torch.equal(own, given)
-    assert torch.equal(_frames(model, _labels(1)).frames, given)
+def test_it_draws_in_the_look_that_it_has_adopted():
+    model, labels = build(_config()), _labels(1)
+    before = _frames(model, labels).frames
+    model.adopt_look([(torch.full((1, 3, HEIGHT, WIDTH), gray), labels[:, 0]) for gray in (0.2, 0.6)])
+    assert model.network.look[0, :, 0].tolist() == pytest.approx([0.4, 0.4, 0, 0.4])
+    assert not torch.equal(_frames(model, labels).frames, before)
 
 
 def test_an_untrained_enhancer_only_enlarges_and_small_frames_do_without_it():

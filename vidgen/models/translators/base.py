@@ -79,6 +79,7 @@ class Translator[CarryT: Carry](nn.Module, ABC):
         num_calibration_frames: how many frames `calibrate` gets at least, if the data have that many.
         max_size: (height, width), if it draws at the size of its input up to so many pixels, whatever the size of its training.
         reads_areas: whether missing instance maps are replaced by the connected areas of each class, and not by zeros.
+        takes_looks: whether it has learned to follow the look that `adopt_look` gives it.
         takes_paints: whether it reads a "brush" that chooses the paints of vehicles.
         has_capturable_step: whether `step` can be a CUDA graph, since it copies nothing from the CPU.
         is_sensitive_to_rounding: whether bf16 displaces what it draws, so that a GPU runs it in float32 unless told otherwise.
@@ -97,6 +98,7 @@ class Translator[CarryT: Carry](nn.Module, ABC):
     num_calibration_frames: int = 32
     max_size: tuple[int, int] | None = None
     reads_areas: bool = True
+    takes_looks: bool = False
     takes_paints: bool = False
     has_capturable_step: bool = False
     is_sensitive_to_rounding: bool = False
@@ -160,6 +162,14 @@ class Translator[CarryT: Carry](nn.Module, ABC):
             ValueError: this translator has no style encoder.
         """
         raise ValueError("this model was trained without a style encoder")
+
+    def adopt_look(self, photos: Iterable[Sequence[Tensor]]) -> None:
+        """Draw from now on in the look of some photos [1,3,H,W] in -1..1, each with its class ids [1,H,W].
+
+        Raises:
+            ValueError: this translator has no look that could change.
+        """
+        raise ValueError("this model has no look that could change")
 
     def first_state(self, size: tuple[int, int]) -> dict[str, Tensor]:
         """The state before the first frame of a video of `size` (height, width), all zeros; empty for image translators."""

@@ -9,7 +9,7 @@ The flow learns first, from the reference flow of whole clips. The U-Net then le
 so it follows a reference flow that is made as inexact as the learned one. Its past is always what it has drawn itself.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 
@@ -64,6 +64,7 @@ class UnetModel(Vid2Vid):
         has_enhancer = settings.enhancer_rows is not None
         self.generator.append(UnetGenerator(config.num_labels, settings.channels, NOISE_SIDE, has_enhancer=has_enhancer))
         self.size_multiple = 2 ** (len(settings.channels) + has_enhancer)
+        self.takes_looks = settings.looks == "frame"
         self.max_size = _LARGEST_SIZE if has_enhancer else None
         self.critics = Critics(config, settings.feature_networks) if settings.feature_networks else None
         is_foreground = [label in (settings.foreground_labels or ()) for label in range(-1, config.num_labels)]
@@ -119,18 +120,22 @@ class UnetModel(Vid2Vid):
         return 2 if self.settings.enhancer_rows is not None and frames.shape[-2] >= self.settings.enhancer_rows else 1
 
     def _looks(self, inputs: FrameInputs) -> Tensor:
-        """Return the look that is asked for. A training clip keeps that of its first real frame, without some of the classes."""
+        """Return the generator's look. A training clip keeps that of its first real frame, without some of the classes."""
         labels, training = inputs.now["labels"], inputs.training
         if training is None or self.settings.looks == "data":
-            return inputs.now.get("looks", self.network.look).expand(len(labels), -1, -1)
-        looks = self.looks_of(training.batch.target[:, training.time], labels)
+            return self.network.look.expand(len(labels), -1, -1)
+        looks = self._looks_of(training.batch.target[:, training.time], labels)
         looks = looks * (torch.rand_like(looks[..., :1]) > _LOOK_DROPOUT)
         return inputs.memory["looks"] if inputs.raw_only is None else looks.where(inputs.raw_only[..., 0], inputs.memory["looks"])
 
-    def looks_of(self, frames: Tensor, labels: Tensor) -> Tensor:
+    def _looks_of(self, frames: Tensor, labels: Tensor) -> Tensor:
         """Measure the looks of real frames [N,3,H,W] with their ids [N,H,W]."""
         shrink = self._shrink(labels)
         return looks_of(F.avg_pool2d(frames, shrink), class_shares(labels[:, ::shrink, ::shrink], self.config.num_labels))
+
+    def adopt_look(self, photos: Iterable[Sequence[Tensor]]) -> None:
+        """Take the mean look of the photos. The generator chooses freely for classes that they lack."""
+        self.network.look.copy_(mean_look(torch.cat([self._looks_of(*photo) for photo in photos])))
 
     def _noise(self, inputs: FrameInputs, level: int, like: Tensor) -> Tensor:
         if inputs.training is not None:
@@ -153,7 +158,7 @@ class UnetModel(Vid2Vid):
 
     def calibrate(self, batches: Iterable[Batch], networks: Networks) -> None:
         pairs = [(batch.target[:, 0], batch.condition.main[:, 0]) for batch in batches]
-        self.network.look.copy_(mean_look(torch.cat([self.looks_of(*pair) for pair in pairs])))
+        self.adopt_look(pairs)
         if self.critics is not None:
             shares = torch.cat([class_shares(labels, self.config.num_labels).mean((2, 3)) for _, labels in pairs])
             self.critics.calibrate([frame for frame, _ in pairs], shares.mean(0), networks)

@@ -184,7 +184,7 @@ class UnetGenerator(nn.Module):
     """All weights of the generator.
 
     Attributes:
-        look: [1,num_labels,LOOK_CHANNELS], the look of the training data, which frames get unless another is given.
+        look: [1,num_labels,LOOK_CHANNELS], the look in which it draws, at first that of its training data.
         noise: a tile of it for each level.
     """
 

@@ -16,7 +16,7 @@ _GROUPS: Mapping[str, Mapping[str, str]] = {
     },
     "evaluate": {
         USUAL_HEADING: "open table consistency rank_by source target csv paper fail_if fail_on_findings out overwrite",
-        "Other metrics": "protocol metrics list_metrics identity reference_set styles pretrained strict fail_on_melting",
+        "Other metrics": "protocol metrics list_metrics identity melting reference_set styles pretrained strict fail_on_melting",
         "Optical flow": "fast flow flow_weights flow_from strides cache no_cache",
         "Label maps, depth and mattes": "kind flow_files backward_flow_files depth_scale max_depth valid_masks cameras",
         "Segmentation": "instances annotations label_maps label_encoding segmenter segmenter_range segmenter_classes",

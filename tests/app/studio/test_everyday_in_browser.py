@@ -116,6 +116,9 @@ def test_depth_is_not_judged_until_its_kind_and_its_footage_are_known(user, tmp_
     user.sees("winner.textContent", "check")
     assert user.text("#winner") == "calm has the best OPW; lower is better."
     assert "--kind depth --source" in user.text("#command")
+    user.drop(write_clip(tmp_path / "short.mkv", flickering(0)[:3]), on="#footage")
+    assert "short.mkv" in user.complaint()
+    assert (len(list(user.projects.glob("*/*.scores.json"))), len(list(user.projects.glob("*/files/*")))) == (2, 1)
 
 
 def test_an_anamorphic_clip_is_shown_wide_and_painted_where_the_pointer_is(user, tmp_path):

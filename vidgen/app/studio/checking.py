@@ -21,7 +21,7 @@ from vidgen.app.studio.reels import add_clip, find_reel
 from vidgen.app.studio.results import run_command, suffix_for
 from vidgen.app.studio.state import Studio
 from vidgen.errors import InputError
-from vidgen.evaluation import answer
+from vidgen.evaluation import answer, evaluate
 from vidgen.evaluation.kinds import DRIFT
 from vidgen.evaluation.ranking import points
 from vidgen.evaluation.report import Crop, Finding, Report, scores_csv
@@ -117,13 +117,17 @@ def add_routes(app: FastAPI, studio: Studio) -> None:
 
     @app.post("/api/projects/{name}/footage")
     def set_footage(name: str, file: str) -> dict[str, Any]:
-        """Take one of the project's files as the footage of its maps, whose scores are then due again."""
+        """Take one of the project's files as the footage of its maps, whose scores are then due again. Wrong footage keeps them."""
         project = studio.projects.get(name)
         studio.jobs.check_idle(project.id)
-        footage = add_clip(project, file)
-        for reel, report in Checks.of(project).reports.items():
-            if report.maps is not None:
-                report_path(project, reel).unlink()
+        checks = Checks.of(project)
+        scored = {reel: checks.subjects[reel] for reel, report in checks.reports.items() if report.maps is not None}
+        with project.trying(file), studio.waiting():
+            footage = add_clip(project, file)
+            if (first := next(iter(scored.values()), None)) is not None and first.kind is not None:
+                evaluate(first.reel.path, kind=first.kind, source=project.file(file))
+        for reel in scored:
+            report_path(project, reel).unlink()
         project.update(footage=footage, kinds=project.details().kinds | {footage: "pictures"})
         return {}
 

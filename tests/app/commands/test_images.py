@@ -157,7 +157,7 @@ def test_an_image_is_enlarged_harmonized_edited_and_painted(home, capsys):
     [
         ("animate dot.png -o x.mp4", "error: dot.png: 1x1; at least 16x16 pixels are required\n"),
         ("sample line.png -o x.png", "error: line.png: 3x2000; at least 16x16 pixels are required\n"),
-        ("sample broken.png -o x.png", "error: broken.png: not a readable image (png, jpg, webp, bmp, tiff, ppm)\n"),
+        ("sample broken.png -o x.png", "error: broken.png: not a readable image (png, jpg, heic, avif, webp, bmp, tiff, ppm)\n"),
         ("sample none.png -o x.png", "error: none.png: not found\n"),
         (
             "sample a.png -o other.png",

@@ -288,7 +288,7 @@ def test_discriminators_of_motion_remember_the_newest_frames_as_far_as_they_reac
 
     flow = torch.zeros(1, 12, 2, 16, 16)
     newest = dataclasses.replace(lit.window(batch, 8, 12), flow=flow)
-    generated, real = translator.objective.motion_inputs(0, newest, rolled.whole, {})
+    generated, real = translator.objective.motion_inputs(0, newest, rolled.whole)
     windows = [(9, 10, 11), (6, 7, 8)]
     assert len(generated) == len(real) == len(windows)
     for index, window in enumerate(windows):

@@ -6,7 +6,7 @@ model:
   first_frame: zeros
   generator: {kind: unet, looks: frame, flow_epochs: 60, feature_networks: [vgg16, resnet18]}
   discriminators: {patch: false, num_temporal_scales: 0, base_channels: 96}
-  losses: {perceptual_weight: 6, l1_weight: 1, gan_weight: 0.3, temporal_gan_weight: 0.6, warp_weight: 20, flow_weight: 1}
+  losses: {perceptual_weight: 6, l1_weight: 1, gan_weight: 0.3, temporal_gan_weight: 0.6, warp_weight: 10, flow_weight: 1}
   schedules:
     # A step makes an update for each frame of its clips.
     - epochs: 450

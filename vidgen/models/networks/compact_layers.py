@@ -238,7 +238,7 @@ def _evenly_spaced(count: int, like: Tensor) -> Tensor:
 
 
 def without_grid(image: Tensor) -> Tensor:
-    """Remove patterns that repeat every two pixels from [N,3,H,W]. A sub-pixel layer draws them, and they stick to the screen."""
-    notch = image.new_tensor([-1, 4, 10, 4, -1]) / 16
-    kernel = (notch[:, None] * notch).expand(3, 1, -1, -1)
-    return F.conv2d(F.pad(image, (2, 2, 2, 2), mode="reflect"), kernel, groups=3)
+    """Remove patterns that repeat every two pixels from [N,C,H,W]. A sub-pixel layer draws them, and they stick to the screen."""
+    notch = torch.stack([image.new_full((), weight / 16) for weight in (-1, 4, 10, 4, -1)])  # without a copy from the CPU
+    kernel = (notch[:, None] * notch).expand(image.shape[1], 1, -1, -1)
+    return F.conv2d(F.pad(image, (2, 2, 2, 2), mode="reflect"), kernel, groups=image.shape[1])

@@ -18,6 +18,7 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from flow.warp import in_frame
+from vidgen.models.networks.compact_layers import without_grid
 from vidgen.models.networks.tiled_noise import NOISE_SIDE, tiled_noise
 from vidgen.models.networks.warps import warp_bicubic, warp_nearest
 from vidgen.models.translators.base import Networks
@@ -44,6 +45,8 @@ _NOISE_STEP = (23, 37)
 """Each frame gets other noise, so that no texture sticks to the screen."""
 _LEAST_MASK = 0.08
 """With less, the drawn frame would stop being a picture, and become a correction of the past."""
+_CHANGED_LOGIT = 2.0
+"""The mask starts by redrawing where the labels disagree along the flow."""
 _LOOK_DROPOUT = 0.2
 _REAL_PAST_SHARE = 0.04
 """Of the training frames; they teach to go on from a real first frame."""
@@ -108,7 +111,10 @@ class UnetModel(Vid2Vid):
         layers = network(labels, looks, past, place, noise, enhances=self._shrink(labels) > 1)
         is_foreground = self.is_foreground[labels + 1][:, None]
         drawn = torch.where(is_foreground, layers.foreground, layers.background)
-        mask = 1 - known * (1 - _LEAST_MASK) * torch.sigmoid(layers.mask)
+        drawn, keeping = (
+            without_grid(torch.cat([drawn, layers.mask - _CHANGED_LOGIT * changed], dim=1)).float().split([3, 1], dim=1)
+        )
+        mask = 1 - known * (1 - _LEAST_MASK) * torch.sigmoid(keeping)
 
         image = drawn.clamp(-1, 1)
         extras = {"is_foreground": is_foreground}

@@ -34,7 +34,7 @@ type Noise = Callable[[int, Tensor], Tensor]
 
 
 class Layers(NamedTuple):
-    """What is drawn: two images [N,3,H,W], and the logit [N,1,H,W] of the occlusion mask."""
+    """What is drawn: two images [N,3,H,W], and the logit [N,1,H,W] of keeping the past."""
 
     background: Tensor
     foreground: Tensor

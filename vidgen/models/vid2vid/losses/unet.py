@@ -15,6 +15,8 @@ from vidgen.models.vid2vid.discriminators.projected import FrameCritic, Head, Vi
 from vidgen.models.vid2vid.settings import Config
 from vidgen.types import Batch, Losses, Output
 
+_RAW_SHARE = 0.35
+"""So many frames are judged as they were drawn, before the blend. Otherwise, what is drawn over a past turns into a blur."""
 _PIXEL_HEAD_WEIGHT = 2.0
 """The head on pixels gives weaker gradients than those on features."""
 _CLASS_WEIGHTS = (0.5, 3.0)
@@ -59,13 +61,15 @@ class Comparison:
         self._shares = class_shares(batch.condition.labels[:, batch.start], config.num_labels)
         self._importance = (self._shares * critics.class_weights).sum(1, keepdim=True)
         self._known, self._changed, self._speed = output.extras["evidence"][:, 0].split(1, dim=1)
-        self._views = critics.frames.views(self._frame, networks)
+        assert output.raw is not None
+        self._judged = self._frame.where(torch.rand_like(self._known[..., :1, :1]) > _RAW_SHARE, output.raw[:, 0])
+        self._views = critics.frames.views(self._judged, networks)
         with torch.no_grad():
             self._real_views: Views = critics.frames.views(self._real, networks)
 
     def generator_losses(self, adversarial: float | None) -> Losses:
         """Compute the generator's losses, with a factor on the adversarial ones; None leaves those out."""
-        weights, frame, looks = self._weights, self._frame, self._output.extras["looks"][:, 0]
+        weights, frame, looks = self._weights, self._judged, self._output.extras["looks"][:, 0]
         compared = zip(self._views.compared, self._real_views.compared, strict=True)
         differences = [(ours - real).abs().mean(1, keepdim=True) for ours, real in compared]
         perceptual = [weighted_mean(_in_cells(each.float(), self._shares), self._importance) for each in differences]
@@ -83,7 +87,7 @@ class Comparison:
             of_pixels, *of_features = (weighted_mean(-head(x, self._shares)[0], self._importance) for head, x in seen)
             losses["gan"] = adversarial * weights.gan_weight * (_PIXEL_HEAD_WEIGHT * of_pixels + sum(of_features))
         if weights.temporal_gan_weight and adversarial is not None:
-            logits = self._critics.motion(self._motion(frame, self._errors[0]), self._shares)[0]
+            logits = self._critics.motion(self._motion(self._frame, self._errors[0]), self._shares)[0]
             losses["temporal_gan"] = adversarial * weights.temporal_gan_weight * weighted_mean(-logits, self._known)
         return losses
 

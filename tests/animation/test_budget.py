@@ -1,9 +1,12 @@
 """Plans that fit a time, and training on one image to such a plan."""
 
+import itertools
 import json
 import os
 import signal
+from functools import partial
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -79,6 +82,28 @@ def test_planning_leaves_most_of_a_small_budget_to_the_training(kind: str, monke
     assert clock.now + plan.seconds < 60
     assert min(plan.steps) > 1
     assert plan.seconds > 20
+
+
+@pytest.mark.parametrize("seconds", [None, 1e6])
+def test_the_published_model_is_estimated_from_its_coarse_scales(seconds: float | None, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The steps took these seconds on one thread of an EPYC."""
+    measured = [0.09, 0.12, 0.17, 0.25, 1.11, 1.83, 2.94, 4.97, 37, 62]
+    clock = Ticking(0)
+
+    def run(trainer: Any, _: Any, observer: Any) -> None:
+        for step in itertools.count(1):
+            clock.now += measured[trainer.stages[0].num_active_scales - 1]
+            if observer.step_done(SimpleNamespace(step=step), trainer):
+                return
+
+    monkeypatch.setattr(budget, "time", clock)
+    monkeypatch.setattr(
+        budget, "Trainer", lambda _, stages, *rest: SimpleNamespace(run=partial(run, SimpleNamespace(stages=stages)))
+    )
+    config = model_config("singan", "faithful", "animation", image_size=(164, 244), max_size=244)
+    plan = budget.plan(config, seconds, Runtime.choose("cpu", "fp32"))
+    assert clock.now < 10
+    assert plan.seconds == pytest.approx(2000 * sum(measured), rel=0.3)
 
 
 def _options(**changes: Any) -> SingleImageOptions:

@@ -1,6 +1,5 @@
 """Fits the size of a single-image model and its steps per scale to a time budget, measured on this machine."""
 
-import math
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -24,8 +23,10 @@ SHARE = 0.85
 """Planned share of the time; the rest is for startup, checkpoints, generating and writing the result, and other load."""
 _NUM_MEASURED = 3
 """Steps for measuring one scale; the first is ignored."""
-_PLANNING_SHARE = 0.1
-"""Share of the time after which measuring stops; the costs of other models are then estimated."""
+_PLANNING_SHARE, _MAX_PLANNING_SECONDS = 0.1, 8.0
+"""Measuring stops after this share of the time, or after these seconds; the other scales and models are then estimated."""
+_MEMORY_BOUND_CHANNELS = 48
+"""The cost of a narrower convolution grows with its channels, and that of a wider one with their square."""
 _SMALLER: tuple[dict[str, int], ...] = (
     {},
     {"width": 24},
@@ -84,9 +85,9 @@ class TrainingPlan:
 def plan(config: SingleImageConfig, seconds: float | None, runtime: Runtime) -> TrainingPlan:
     """Divide a time budget among the scales.
 
-    The configured model is always measured, smaller ones if time permits. Each scale gets steps in inverse proportion to the square
-    root of their cost, which is optimal for equal diminishing returns. If a scale would get too few steps, the model is made
-    narrower, then its finest scale smaller.
+    The coarsest scale of the configured model is always measured, finer scales and smaller models if time permits. Each scale gets
+    steps in inverse proportion to the square root of their cost, which is optimal for equal diminishing returns. If a scale would
+    get too few steps, the model is made narrower, then its finest scale smaller.
 
     Args:
         config: for an image of known size; its widths, sizes and steps are upper limits.
@@ -100,8 +101,8 @@ def plan(config: SingleImageConfig, seconds: float | None, runtime: Runtime) -> 
     started = time.monotonic()
     if seconds is None:
         steps = [config.steps(level) for level in range(config.pyramid.num_levels)]
-        return _described(config, steps, measure(config, runtime))
-    per_work = 0.0
+        return _described(config, steps, measure(config, runtime, deadline=started + _MAX_PLANNING_SECONDS))
+    per_work, planning = 0.0, min(_PLANNING_SHARE * seconds, _MAX_PLANNING_SECONDS)
     for change in _SMALLER:
         smaller = _downsized(config, change)
         taken = time.monotonic() - started
@@ -109,7 +110,6 @@ def plan(config: SingleImageConfig, seconds: float | None, runtime: Runtime) -> 
         hopeless = FEWEST_STEPS * per_work * sum(work) > 2 * (SHARE * seconds - taken)
         if hopeless and change is not _SMALLER[-1]:
             continue
-        planning = _PLANNING_SHARE * seconds
         if per_work and taken + _NUM_MEASURED * per_work * sum(work) > planning:
             costs = [per_work * amount for amount in work]
         else:
@@ -141,8 +141,9 @@ def divide(seconds: float, costs: list[float], first_factor: float = 1.0) -> lis
 
 
 def _work(config: SingleImageConfig) -> list[float]:
-    """A value proportional to the cost of a step at each scale: channels times training pixels."""
-    return [config.width(level) * amount for level, amount in enumerate(_pixels(config))]
+    """A value proportional to the cost of a step at each scale."""
+    widths = map(config.width, range(config.pyramid.num_levels))
+    return [width * max(width, _MEMORY_BOUND_CHANNELS) * amount for width, amount in zip(widths, _pixels(config), strict=True)]
 
 
 def _pixels(config: SingleImageConfig) -> list[float]:
@@ -153,7 +154,7 @@ def _pixels(config: SingleImageConfig) -> list[float]:
     return [float(min(height, side) * min(width, side)) for height, width in config.pyramid.sizes]
 
 
-def measure(config: SingleImageConfig, runtime: Runtime, deadline: float = math.inf) -> list[float]:
+def measure(config: SingleImageConfig, runtime: Runtime, deadline: float) -> list[float]:
     """Seconds of one training step at each scale, measured with random weights and a random image.
 
     Args:

@@ -23,6 +23,7 @@ from vidgen.media.color import SRGB, Color, NativeImage
 from vidgen.media.encoding import Quality
 from vidgen.media.planning import nearest_color
 from vidgen.media.sinks import WITHOUT_ALPHA, is_folder, open_sink, suffix_of
+from vidgen.system import progress
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -180,7 +181,7 @@ class Plan:
     def report(self) -> dict[str, Any]:
         """The plan as plain data."""
         if trained := self.clip_scales if self.training is None else self.training.scales:
-            seconds = sum(scale.seconds for scale in trained)
-            return {"method": self.method, "training": f"about {seconds:.0f} s", "scales": [scale.row() for scale in trained]}
+            duration = progress.duration(sum(scale.seconds for scale in trained))
+            return {"method": self.method, "training": f"about {duration}", "scales": [scale.row() for scale in trained]}
         scales = [f"{size[0]} x {size_text(size[1:])}" if len(size) == 3 else size_text(size) for size in self.sizes]
         return {"method": self.method, "training": "none", "scales": ", ".join(scales)}

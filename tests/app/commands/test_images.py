@@ -229,7 +229,7 @@ def test_a_dry_run_shows_the_scales(home, capsys):
 
 @pytest.mark.long
 def test_a_budget_is_for_the_whole_command(home, capsys):
-    rows = run("animate a.png -o x.mp4 --method fast --time-limit 30s --dry-run", capsys)["scales"]
+    rows = run("animate a.png -o x.mp4 --method fast --time-limit 30s --only fire --dry-run", capsys)["scales"]
     seconds = sum(row["seconds"] for row in rows)
     assert 10 < seconds <= budget.SHARE * 30 + 0.1 * len(rows)
 

@@ -194,7 +194,8 @@ class Animate(Shaped, OneImage, Consent, ClipTask):
                     raise ConfigError(
                         f"`{name}`: not supported, since the method {self.method} moves the whole image", hint="leave out `method`"
                     )
-        if self.dry_run and (directions or self.mask or self.only or self.click or self.find or any(of_camera.values())):
+        is_masked = self.method == "auto" and (self.mask or self.only or self.click or self.find)
+        if self.dry_run and (is_masked or self._steering().needs_flow):
             raise ConfigError("`dry_run`: there is no training to plan, since nothing is trained for masked or guided motion")
 
     def _walk(self) -> Walk:

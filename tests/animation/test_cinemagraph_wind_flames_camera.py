@@ -12,6 +12,7 @@ from PIL import Image
 import vidgen
 from tests.animation.test_cinemagraph_fluids import EXAMPLES, LANDSCAPE, MASK, PHOTO, SIZE, flows, regions_of
 from tests.app.commands.test_images import run
+from vidgen.animation import library
 from vidgen.animation.cinemagraph import head
 from vidgen.animation.cinemagraph.bodies import away_from_pole
 from vidgen.animation.cinemagraph.camera_paths import CameraMove
@@ -189,6 +190,33 @@ def test_a_sliver_of_a_cutout_leaves_what_is_far_untouched(kind, place):
     regions = regions_of(**{kind.name: place})
     is_far = distance_to(regions > 0) > 20
     assert (loop(PHOTO, regions, 2)[:, is_far] == PHOTO[is_far]).all()
+
+
+class Inverting:
+    """Stands in for a trained model, and changes every pixel."""
+
+    def __init__(self, image, *_):
+        self.original = image
+
+    def animate(self, walk, seed):
+        yield 255 - self.original.pixels
+
+
+@pytest.mark.parametrize(
+    ("method", "sky", "mask", "moves"),
+    [
+        ("singan", np.s_[:8], None, (True, False)),
+        ("singan", np.s_[:0], None, (True, True)),
+        ("singan", np.s_[:8], ~NOTHING, (True, True)),
+        ("singan", np.s_[:8], box((100, 160), (0, 240)), (False, True)),
+        ("patch", np.s_[:8], None, (True, True)),
+    ],
+)
+def test_a_generator_moves_the_mask_or_else_all_but_solid_things(method, sky, mask, moves, monkeypatch):
+    recognizing(monkeypatch, sky=sky)
+    monkeypatch.setattr(library, "prepare", Inverting)
+    (frame,) = vidgen.animate(PHOTO, Walk(1), SingleImageOptions(method), steering=Steering(mask=mask)).frames
+    assert tuple((frame[rows] != PHOTO[rows]).any() for rows in (np.s_[:60], np.s_[100:])) == moves
 
 
 def test_what_is_frozen_is_not_even_lit():

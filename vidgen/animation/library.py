@@ -22,7 +22,7 @@ from vidgen.animation.cinemagraph.contents import PhotoContents
 from vidgen.animation.cinemagraph.framing import Framing, frame_around, largest_crop
 from vidgen.animation.cinemagraph.pointing import ADDED_MOVEMENTS
 from vidgen.animation.cinemagraph.regions import resize_regions
-from vidgen.animation.cinemagraph.steering import Steering, largest_side, steered_motion, steered_regions
+from vidgen.animation.cinemagraph.steering import Steering, all_but_solids, largest_side, steered_motion, steered_regions
 from vidgen.animation.images import MAX_SIDE, InputImage, difference_mask, frozen, read_image, size_text
 from vidgen.animation.options import Purpose, Shape, SingleImageOptions, Walk, is_plain_loop
 from vidgen.animation.results import Animation, Plan
@@ -157,7 +157,7 @@ def _animate(
         return _cinemagraph(image, walk, options, steering, rate or Fraction(rendering.FRAME_RATE), may_stand=may_stand)
     if is_steered and walk.shape != Shape():
         raise ConfigError("`size` and `aspect`: cannot be used with masks, since a masked animation keeps the shape of its image")
-    still = _still_in_walk(image, steering)
+    still = _still_in_walk(image, steering, holds_solids=options.trains and walk.shape == Shape())
     model = prepare(image, "animation", options)
     moving = model.animate(walk, seed=options.seed)
     moving = moving if still is None else frozen(moving, image, still)
@@ -178,13 +178,21 @@ def kept_features(
     return [losses.TRANSPARENCY] if is_walk(walk, options, steering) and not is_overdrawn else []
 
 
-def _still_in_walk(image: InputImage, steering: Steering) -> np.ndarray | None:
-    """What a walk through noise leaves as it is, bool [H,W]: all that is frozen, or outside the chosen regions."""
+def _still_in_walk(image: InputImage, steering: Steering, *, holds_solids: bool) -> np.ndarray | None:
+    """What a walk through noise leaves as it is, bool [H,W]: all that is frozen, or outside the chosen regions.
+
+    Args:
+        holds_solids: whether solid things stay if no regions are chosen. A generator would make them wobble.
+    """
     still = None if steering.freeze is None else read_mask(steering.freeze, image.pixels, allow_empty=True)
-    if not steering.chooses_regions:
+    if not (steering.chooses_regions or holds_solids):
         return still
     photo = image.downscaled(largest_side(image.size), quiet=True)
-    outside = resize_regions(steered_regions(image, photo, steering, PhotoContents(photo.pixels)), image.size) == 0
+    contents = PhotoContents(photo.pixels)
+    moving = steered_regions(image, photo, steering, contents) if steering.chooses_regions else all_but_solids(photo, contents)
+    if moving.all():
+        return still
+    outside = resize_regions(moving, image.size) == 0
     return outside if still is None else outside | still
 
 

@@ -37,7 +37,7 @@ from vidgen.media.imaging.areas import connected_to, enclosed_by, flat_share
 from vidgen.media.imaging.masks import Component, blurred, components, distance_to, grown, share_by_component, union, without_small
 from vidgen.system import heap
 
-_SOLIDS = ("still", "ground", "being", "thing", "lettering", "cloth", "plant")
+_SOLIDS = (*head.RIGID_CLASSES, "cloth", "plant")
 _RIGID = ("being", "lettering", "thing")
 _FOLIAGE_SHARE = 0.65
 """Of the probability of all solids, from which a solid is foliage."""

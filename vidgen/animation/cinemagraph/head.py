@@ -20,6 +20,7 @@ CLASSES = (
 """Outputs of the head. "still" is walls, rock and trunks; a "being" is a person or an animal; a "thing" could be carried off."""
 LEVEL_CLASSES = ("ground", "lake", "sea", "river")
 """These lie flat, and so they recede toward the horizon."""
+RIGID_CLASSES = ("still", "ground", "being", "thing", "lettering")
 PLANT_PARTS = ("other", "bloom", "leaf")
 """Outputs of a second head. A "leaf" is any green that is seen from near by; trees and lawns are "other"."""
 VESSEL_PARTS = ("other", "wall", "opening")

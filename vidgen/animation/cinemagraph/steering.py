@@ -17,7 +17,7 @@ from vidgen.animation.cinemagraph.contents import PhotoContents
 from vidgen.animation.cinemagraph.corridor import DriveMove
 from vidgen.animation.cinemagraph.depth_maps import read_disparity
 from vidgen.animation.cinemagraph.grids import extent
-from vidgen.animation.cinemagraph.head import LEVEL_CLASSES
+from vidgen.animation.cinemagraph.head import CERTAIN, LEVEL_CLASSES, LIKELY, RIGID_CLASSES
 from vidgen.animation.cinemagraph.motion import FLUIDS, Arrow, PhotoMotion, check_arrows, check_speed, estimate_motion
 from vidgen.animation.cinemagraph.pointing import ADDED_MOVEMENTS, Pointer, check_pointers, pointed, suggested_pointer
 from vidgen.animation.cinemagraph.regions import SUBSTANCES, RegionKind, read_regions, resize_regions, restricted, within
@@ -26,6 +26,7 @@ from vidgen.animation.cinemagraph.shots import Shot
 from vidgen.animation.images import InputImage, Size, resize_mask, size_text
 from vidgen.errors import ConfigError, InputError
 from vidgen.media import paths
+from vidgen.media.imaging.masks import without_holes, without_small
 from vidgen.media.masks import read_mask
 from vidgen.models.weights.hub import OfflineError
 
@@ -36,6 +37,8 @@ _LARGEST = (2160, 4096)
 _MIN_EXTENT = 96
 """Pixels; in a smaller photo, outlines are guesses."""
 _MAX_FACTOR = 10
+_MIN_CHANGING_AREA, _SPECK_AREA = 0.05, 0.005
+"""Shares of the photo: the least that is worth a generator's animation, and a few stray patches."""
 _PAINT_HINT = "paint what moves, and pass it as `mask`"
 
 
@@ -264,6 +267,26 @@ def steered_regions(
         if not regions.any():
             raise InputError(f"{photo.name}: found no {' or '.join(steering.only)}", hint="replace `only` by `mask`, and paint it")
     return apply_pointers(regions, original, photo, steering, contents)
+
+
+def all_but_solids(photo: InputImage, contents: PhotoContents) -> np.ndarray:
+    """The regions that a generator may change: PAINTED, except for solid things beside something that can move.
+
+    A picture in which nothing of that is recognized, such as a pattern, changes as a whole.
+    """
+    everything = np.full(photo.size, RegionKind.PAINTED, np.uint8)
+    if extent(photo.size) < _MIN_EXTENT:
+        return everything
+    try:
+        solid = contents.probability(*RIGID_CLASSES)
+    except OfflineError as error:
+        log.warning("%s: cannot look for solid things (%s), so all of it moves", photo.name, error)
+        return everything
+    if (1 - solid > CERTAIN).mean() < _MIN_CHANGING_AREA:
+        return everything
+    is_solid = without_holes(without_small(solid > LIKELY, _SPECK_AREA * solid.size), _SPECK_AREA * solid.size)
+    log.info("%s: %.0f%% of it is solid and stays still; a white `mask` would move everything", photo.name, 100 * is_solid.mean())
+    return everything * ~is_solid
 
 
 def _checked_pointers(steering: Steering, original: InputImage) -> list[Pointer]:

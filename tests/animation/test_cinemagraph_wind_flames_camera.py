@@ -20,9 +20,10 @@ from vidgen.animation.cinemagraph.contents import PhotoContents
 from vidgen.animation.cinemagraph.cutouts import plate_behind
 from vidgen.animation.cinemagraph.depth import Card, DepthLayers, layers_of_map
 from vidgen.animation.cinemagraph.depth_maps import read_disparity
+from vidgen.animation.cinemagraph.flames import Flames
 from vidgen.animation.cinemagraph.foliage import Foliage
 from vidgen.animation.cinemagraph.framing import frame_around
-from vidgen.animation.cinemagraph.lights import is_like_a_candle
+from vidgen.animation.cinemagraph.lights import blaze_in, is_like_a_candle
 from vidgen.animation.cinemagraph.motion import Arrow, PhotoMotion, eddies, estimate_motion, jet
 from vidgen.animation.cinemagraph.oscillation import Oscillation, traveling
 from vidgen.animation.cinemagraph.outlining import Outline, Outliner
@@ -161,6 +162,35 @@ def test_a_flame_licks_above_its_wick_and_lights_a_face_without_moving_it():
     assert near.mean(1).std() > 3 * far.mean(1).std() > 0
     assert np.corrcoef(near)[0].min() > 0.99
     assert loop_gap(list(frames)) < 2
+
+
+def fire_by_the_sea():
+    photo = np.full((*SIZE, 3), (70, 110, 190), np.uint8)
+    photo[:70] = (235, 225, 215)
+    flame = cv2.ellipse(NOTHING.astype(np.uint8), (120, 90), (14, 40), 0, 0, 360, 1, cv2.FILLED) > 0
+    photo[flame] = (255, 140, 20)
+    return photo, flame
+
+
+def test_a_flame_hides_a_bright_background_and_leaves_its_horizon_level():
+    photo, flame = fire_by_the_sea()
+    flames = Flames(photo, flame, 1, 72, np.random.default_rng(0))
+    frames = np.stack([photo] * 12)
+    for index, frame in enumerate(frames):
+        flames.draw(frame, index / 12)
+    is_flame = frames[..., 2] < 60
+    assert (is_flame & ~flame).sum() > 300
+    assert np.abs(frames[is_flame].astype(int) - (255, 140, 20)).mean() < 6
+    is_uncovered = np.stack([distance_to(one) > 3 for one in is_flame]) & flame
+    behind = np.broadcast_to(photo[:, :1], frames.shape)
+    assert is_uncovered[:, 60:80].sum() > 30
+    assert np.abs(frames.astype(int) - behind)[is_uncovered].mean() < 3
+
+
+def test_a_blaze_has_its_white_core_but_not_the_bright_sky_beside_it():
+    photo, flame = fire_by_the_sea()
+    photo[85:100, 115:125] = (245, 240, 230)
+    assert (blaze_in(photo, distance_to(flame) < 8) == flame).all()
 
 
 SLIVERS = [np.s_[80, 80], np.s_[-1], np.s_[:, 0]]

@@ -1,6 +1,7 @@
 """Flames that lick upward, and light that flickers.
 
-A flame is light that is added to what is behind it. Only that light is warped, so a log or a face beside it keeps its shape.
+A flame is a layer: photo = light + (1 - opacity) * behind. It hides a bright background, and only adds its light to a dark one.
+Just that layer is warped, so the horizon behind it and a log or a face beside it keep their shape.
 """
 
 import math
@@ -8,7 +9,7 @@ import math
 import cv2
 import numpy as np
 
-from vidgen.animation.cinemagraph.grids import coordinates, extent, grid_size, sampled
+from vidgen.animation.cinemagraph.grids import coordinates, extent, grid_size, sampled, smoothstep
 from vidgen.animation.cinemagraph.oscillation import Oscillation, random_amplitudes, random_phase, traveling
 from vidgen.animation.images import resize_mask
 from vidgen.media.imaging.areas import box_of
@@ -26,6 +27,12 @@ _RIM_TONGUES, _MIN_RIM_PIXELS = 0.06, 1.5
 """The soft edge of a flame, which moves with it."""
 _STIFFNESS = 1.5
 """The power of the height above its base by which the motion of a flame grows."""
+_EMBER_LEVELS, _EMBER_RANGE_LEVELS = 150, 24
+"""Beside a flame, what has less red than this and than the background is a solid thing; it is certain by so much less."""
+_NOISE_LEVELS = 24
+"""Keeps the noise of a nearly black or white background from seeming opaque."""
+_SAME_SIDES_LEVELS = 30
+"""If the colors to the left and right of a flame differ by less, they go on behind it."""
 
 _FLICKER = {36: 0.5, 18: 0.5, 10: 0.45, 7: 0.35, 5: 0.25}
 """Amplitude of the light by period in frames."""
@@ -51,8 +58,10 @@ class Flames:
         reach = rim_pixels + tongue_pixels * strength * sum(amplitude for amplitude, _ in _EDDIES.values())
         self._box = box = box_of(grown(mask, 2 * reach)) or np.s_[:, :]
         mask = mask[box]
-        self._behind = np.minimum(interpolated(photo[box], ~grown(mask, 2 * rim_pixels)).round().astype(np.uint8), photo[box])
-        self._share = cv2.merge([feathered(mask, 2 * rim_pixels)] * 3)
+        self._behind = behind = _continued_along_rows(photo[box], grown(mask, 2 * rim_pixels))
+        glows = smoothstep(1 + (photo[box][..., 0] - behind[..., 0].clip(max=_EMBER_LEVELS)) / _EMBER_RANGE_LEVELS)
+        self._share = cv2.merge([np.maximum(feathered(mask, 2 * rim_pixels) * glows, mask)] * 3)
+        self._per_level_up, self._per_level_down = 1 / (255 - behind + _NOISE_LEVELS), -1 / (behind + _NOISE_LEVELS)
         self._places = coordinates(mask.shape)
 
         grid = grid_size(mask.shape, _CELLS)
@@ -70,11 +79,28 @@ class Flames:
         self._eddies = Oscillation(eddies, num_frames)
 
     def draw(self, frame: np.ndarray, time: float) -> None:
-        """Take the light of the flames out of the frame, and add it where it is at a share of the loop."""
-        part = frame[self._box]
-        light = cv2.multiply(cv2.subtract(part, self._behind), self._share, dtype=cv2.CV_8U)
+        """Take the flames out of the frame, and lay them over it where they are at a share of the loop.
+
+        Their opacity is the least with which a color from black to white explains how the frame differs from the background.
+        """
+        part = frame[self._box].astype(np.float32)
+        change = (part - self._behind) * self._share
+        opacity = np.maximum.reduce(cv2.split(cv2.max(change * self._per_level_up, change * self._per_level_down)))
+        light = change + cv2.merge([opacity] * 3) * self._behind
         places = self._places + resize_mask(self._eddies.at(time), self._places.shape[:2])
-        part[:] = cv2.add(cv2.subtract(part, light), sampled(light, places))
+        shows_through = cv2.merge([1 - sampled(opacity, places)] * 3)
+        frame[self._box] = cv2.add(sampled(light, places), shows_through * (part - change), dtype=cv2.CV_8U)
+
+
+def _continued_along_rows(photo: np.ndarray, hole: np.ndarray) -> np.ndarray:
+    """Fill a hole, float32 [H,W,3]. Rows with one color on both sides go straight through it, so a horizon stays level."""
+    colors = interpolated(photo, ~hole)
+    rows, columns = np.indices(hole.shape)
+    left = np.maximum.accumulate(np.where(hole, 0, columns), axis=1)
+    right = np.minimum.accumulate(np.where(hole, columns.max(), columns)[:, ::-1], axis=1)[:, ::-1]
+    first, last = colors[rows, left], colors[rows, right]
+    across = first + (last - first) * ((columns - left) / (right - left).clip(1))[..., None]
+    return interpolated(across, smoothstep(2 - np.abs(last - first).max(2) / _SAME_SIDES_LEVELS))
 
 
 def _height_above_base(mask: np.ndarray, tongue_pixels: float) -> np.ndarray:

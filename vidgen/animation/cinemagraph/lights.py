@@ -17,6 +17,8 @@ _CANDLE_WHITENESS = 0.88
 """Of the photo's highest level, which is below 255 if it was toned down."""
 _MIN_WARMTH = 0.95
 """Red over blue; the core of a flame is white."""
+_PALE_SHARE, _CORE_LEVELS = 0.7, 250
+"""A pale color has this much blue over red. With so much green, it is overexposed, as the core of a flame is."""
 _CANDLE_ASPECT = 1.5
 """Its least height over its width."""
 _CANDLE_SURROUNDINGS, _SURROUNDINGS_PERCENTILE = 0.8, 75
@@ -26,8 +28,10 @@ _BOLT_EXTENTS, _BOLT_LEVELS = 0.03, 25
 
 
 def blaze_in(photo: np.ndarray, rough: np.ndarray) -> np.ndarray:
-    """A large fire, with its dim red tongues."""
-    return _bright_and_warm(photo, photo[..., 0], rough, _BLAZE_SHARE)
+    """A large fire, with its dim red tongues. What is pale is its core if flames lie around it, and else sky, water or a wall."""
+    blaze = _bright_and_warm(photo, photo[..., 0], rough, _BLAZE_SHARE)
+    is_pale = (photo[..., 2] > _PALE_SHARE * photo[..., 0]) & (photo[..., 1] < _CORE_LEVELS)
+    return connected_to(rough, blaze & ~connected_to(~grown(rough, _REACH_EXTENTS * extent(rough.shape)), is_pale))
 
 
 def small_flame_in(photo: np.ndarray, rough: np.ndarray) -> np.ndarray:

@@ -22,6 +22,7 @@ from vidgen.animation.cinemagraph.outlining import Outliner
 from vidgen.animation.cinemagraph.regions import (
     BODIES,
     EYE_CATCHING,
+    SKIES,
     RegionKind,
     add_bodies,
     bodies_under,
@@ -112,7 +113,7 @@ class PhotoContents:
             return np.zeros(self.size, np.uint8)
         regions = self._fluids.copy()
         if (bolts := self._bolts()).any():
-            regions[np.isin(regions, (RegionKind.SKY, RegionKind.SMOKE))] = RegionKind.STILL  # bolts do not drift
+            regions[np.isin(regions, (*SKIES, RegionKind.SMOKE))] = RegionKind.STILL  # bolts do not drift
             regions[bolts] = RegionKind.LIGHT
         is_held = resize_regions(self.loose_things.bouquets.view(np.uint8), self.size) > 0
         regions[self._foliage(is_solid=(regions == RegionKind.STILL) & ~is_held)] = RegionKind.FOLIAGE
@@ -208,7 +209,9 @@ class PhotoContents:
 
     def interest(self, regions: np.ndarray) -> np.ndarray:
         """What a crop should keep, [H,W]: people, things, and what moves in front of the sky. It starts no network."""
-        interest = _MOTION_INTEREST * (regions > RegionKind.SKY) + _ACCENT_INTEREST * np.isin(regions, EYE_CATCHING)
+        interest = _MOTION_INTEREST * ~np.isin(regions, (RegionKind.STILL, *SKIES)) + _ACCENT_INTEREST * np.isin(
+            regions, EYE_CATCHING
+        )
         if self._recognition is not None:
             interest += self.probability("being") + _THING_INTEREST * self.probability("thing")
         return interest

@@ -6,10 +6,11 @@ import numpy as np
 from vidgen.animation.cinemagraph.grids import coordinates, extent, grid_size, odd_side, sampled, smoothed, touched_cells
 from vidgen.animation.cinemagraph.head import CLASSES, probability_of
 from vidgen.animation.cinemagraph.regions import RegionKind, resize_regions
+from vidgen.animation.cinemagraph.strokes import is_painted
 from vidgen.animation.images import resize_mask
-from vidgen.media.imaging.areas import connected_to
+from vidgen.media.imaging.areas import connected_to, enclosed_by
 from vidgen.media.imaging.conditions import resize_image
-from vidgen.media.imaging.masks import components, distance_to, grown, without_small
+from vidgen.media.imaging.masks import closed, components, distance_to, grown, without_small
 
 _WATERS = ("lake", "sea", "river", "fall", "fountain")
 _FLUIDS = {RegionKind.SKY: ("sky",), RegionKind.LAKE: _WATERS, RegionKind.SMOKE: ("smoke",)}
@@ -18,6 +19,9 @@ _MIN_AREA = 0.01
 """Share of the photo below which a finding is more likely an error than the subject."""
 _CERTAIN = 0.8
 """Probability that a region must reach somewhere."""
+
+_PAINTED_SKY_GAIN = 2
+"""The head has only seen photos. Where it is sure of a part of a painted sky, it is half as sure of the rest."""
 
 _OUTLINE_CELLS = 960
 _NUM_COLORS = 48
@@ -63,11 +67,16 @@ def refined(probabilities: np.ndarray, photo: np.ndarray) -> np.ndarray:
     fluids = np.dstack([probability_of(probabilities, *names) for names in _FLUIDS.values()])
     if fluids.max() <= _CERTAIN:
         return regions
+    if has_strokes := is_painted(photo, fluids[..., 0]):
+        fluids[..., 0] = np.minimum(_PAINTED_SKY_GAIN * fluids[..., 0], 1 - fluids[..., 1:].sum(2))
     coarse = np.dstack([(1 - fluids.sum(2)).clip(0), fluids])
     small = resize_image(photo, grid_size(size, _OUTLINE_CELLS))
     substances = resize_mask(snapped(coarse, small), size).argmax(2)
     for index, kind in enumerate(_FLUIDS, 1):
         mask = connected_to(resize_mask(coarse[..., index], size) > _CERTAIN, substances == index)
+        if kind == RegionKind.SKY and has_strokes:
+            regions[_painted_sky(photo, mask)] = RegionKind.BRUSHWORK
+            continue
         if kind == RegionKind.SKY:
             mask &= ~(_thin_things(photo, mask) | _sun(photo, mask))
         elif kind == RegionKind.LAKE:
@@ -156,6 +165,15 @@ def _color_clusters(photo: np.ndarray) -> np.ndarray:
     _, _, centers = cv2.kmeans(samples, _NUM_COLORS, np.empty(0), ten_steps, 1, cv2.KMEANS_PP_CENTERS)
     # |color - center|^2 is least where color.center - |center|^2 / 2 is greatest. Row by row, to save memory.
     return np.stack([(row @ centers.T - np.square(centers).sum(1) / 2).argmax(1) for row in lab])
+
+
+def _painted_sky(photo: np.ndarray, found: np.ndarray) -> np.ndarray:
+    """A sky with its stars and its dark strokes, bool [H,W], but without the dark tips of trees and towers that reach into it."""
+    stroke_pixels = _THIN_EXTENTS * extent(found.shape)
+    sky = closed(found, stroke_pixels)
+    sky |= enclosed_by(sky)
+    light = cv2.medianBlur(np.maximum.reduce(cv2.split(photo)), max(3, odd_side(stroke_pixels)))
+    return sky & ~connected_to(~sky, grown(_silhouettes(light, sky), stroke_pixels / 4))
 
 
 def _thin_things(photo: np.ndarray, sky: np.ndarray) -> np.ndarray:

@@ -9,7 +9,7 @@ import numpy as np
 
 from vidgen.animation.cinemagraph.grids import coordinates, doubled, extent, grid_size, odd_side, sampled, smoothed
 from vidgen.animation.cinemagraph.motion import LAYERS, PhotoMotion, nearness
-from vidgen.animation.cinemagraph.regions import OPEN_WATER, RegionKind
+from vidgen.animation.cinemagraph.regions import OPEN_WATER, SKIES, RegionKind
 from vidgen.animation.images import resize_mask
 from vidgen.media.imaging.areas import box_of, connected_to
 from vidgen.media.imaging.masks import blurred, depth_inside, distance_to, grown, nearest_filled
@@ -53,6 +53,9 @@ _HORIZON_EXTENTS = 0.012
 """On each side of the horizon, which stays still."""
 _DROP_EXTENTS = 0.025
 """The greatest width of a drop or streak of spray."""
+_STROKE_EXTENTS, _STROKE_TRAVEL_EXTENTS = 0.04, 0.035
+"""Narrower things in a painted sky are strokes, which go so far in a cycle."""
+_STROKE_SHARPENING = 0.4
 
 _RIPPLE_CELLS = 960
 _RIPPLES = ((0.05, 36), (0.025, 24), (0.014, 18))
@@ -74,7 +77,7 @@ def fluid_layers(photo: np.ndarray, motion: PhotoMotion, num_frames: int, random
     regions = _without_horizon(motion.regions)
     for kinds in LAYERS:
         mask = np.isin(regions, kinds)
-        parts: dict[type[_Advection], np.ndarray] = {_Spray if RegionKind.FOUNTAIN in kinds else _Advection: mask}
+        parts: dict[type[_Advection], np.ndarray] = {_OWN_ADVECTIONS.get(kinds[0], _Advection): mask}
         if RegionKind.RIVER in kinds and mask.any():
             foam = _foam(photo, mask) & (regions != RegionKind.FALL)  # the streaks of a fall slide along themselves
             parts = {_Current: mask & ~foam, _Foam: mask & grown(foam, _FOAM_TRAVEL_EXTENTS * extent(mask.shape))}
@@ -86,16 +89,16 @@ def fluid_layers(photo: np.ndarray, motion: PhotoMotion, num_frames: int, random
 
 def _without_horizon(regions: np.ndarray) -> np.ndarray:
     """Return the regions with a still strip where sky meets water. Each has some pixels of the other, which would nick the line."""
-    sky, water = regions == RegionKind.SKY, np.isin(regions, OPEN_WATER)
+    sky, water = np.isin(regions, SKIES), np.isin(regions, OPEN_WATER)
     if not (sky.any() and water.any()):
         return regions
     reach_pixels = _HORIZON_EXTENTS * extent(regions.shape)
     return regions * ~((sky & grown(water, reach_pixels)) | (water & grown(sky, reach_pixels)))
 
 
-def _broad_colors(colors: np.ndarray, grid: tuple[int, int]) -> np.ndarray:
+def _broad_colors(colors: np.ndarray, grid: tuple[int, int], width_extents: float = _BROAD_EXTENTS) -> np.ndarray:
     """Return the colors of water without its waves and foam, on a grid that has `_CELLS` along the extent of the photo."""
-    return cv2.medianBlur(resize_mask(colors, grid), odd_side(_BROAD_EXTENTS * _CELLS))
+    return cv2.medianBlur(resize_mask(colors, grid), odd_side(width_extents * _CELLS))
 
 
 def _foam(photo: np.ndarray, water: np.ndarray) -> np.ndarray:
@@ -245,9 +248,10 @@ class _Current(_Advection):
     """Flowing water. Only its detail moves: shadows and reflections stay while the water passes through."""
 
     levels_per_step = 2  # so that no channel of the detail is clipped, which would change its hue
+    broad_extents = _BROAD_EXTENTS
 
     def moving_part(self, colors: np.ndarray) -> np.ndarray:
-        broad = resize_mask(_broad_colors(colors, self.grid(_CELLS)), self.size)
+        broad = resize_mask(_broad_colors(colors, self.grid(_CELLS), self.broad_extents), self.size)
         return cv2.addWeighted(colors, 1 / self.levels_per_step, broad, -1 / self.levels_per_step, 128)
 
 
@@ -283,6 +287,21 @@ class _Spray(_Advection):
     def moving_part(self, colors: np.ndarray) -> np.ndarray:
         side = odd_side(_DROP_EXTENTS * self.extent)
         return cv2.morphologyEx(colors, cv2.MORPH_TOPHAT, cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (side, side)))
+
+
+class _Strokes(_Current):
+    """A painted sky. Its strokes run along themselves for a short way, so stars and clouds keep their places and shapes."""
+
+    travel_extents = _STROKE_TRAVEL_EXTENTS
+    broad_extents = _STROKE_EXTENTS
+
+    def at(self, time: float) -> np.ndarray:
+        """Give the strokes back the grain that sampling and dissolving take."""
+        moved = super().at(time)
+        return cv2.addWeighted(moved, 1 + _STROKE_SHARPENING, cv2.GaussianBlur(moved, (3, 3), 0), -_STROKE_SHARPENING, 0)
+
+
+_OWN_ADVECTIONS = {RegionKind.FOUNTAIN: _Spray, RegionKind.BRUSHWORK: _Strokes}
 
 
 class _Ripples(FluidLayer):

@@ -13,7 +13,8 @@ from vidgen.animation.cinemagraph.camera_paths import CameraMove
 from vidgen.animation.cinemagraph.corridor import DriveMove
 from vidgen.animation.cinemagraph.grids import coordinates, extent, gradient, grid_size, smoothed
 from vidgen.animation.cinemagraph.journeys import Journey
-from vidgen.animation.cinemagraph.regions import KINDS, RegionKind, resize_regions
+from vidgen.animation.cinemagraph.regions import KINDS, SKIES, RegionKind, resize_regions
+from vidgen.animation.cinemagraph.strokes import along_strokes
 from vidgen.animation.images import resize_mask, size_text
 from vidgen.errors import ConfigError, InputError
 from vidgen.media.imaging.areas import connected_to
@@ -22,6 +23,7 @@ from vidgen.media.imaging.masks import components, distance_to, nearest_filled
 
 LAYERS = (
     [RegionKind.SKY],
+    [RegionKind.BRUSHWORK],
     [RegionKind.SMOKE],
     [RegionKind.SEA, RegionKind.RIVER, RegionKind.FALL],
     [RegionKind.FOUNTAIN],
@@ -37,7 +39,9 @@ _GUIDANCE = 6.0
 """How much harder it is for water to cross a clear streak or bank than to follow it."""
 
 _FIELD_CELLS = 160
-_FIELD_BLUR_EXTENTS, _JET_BLUR_EXTENTS = 0.015, 0.005
+_FIELD_BLUR_EXTENTS, _FINE_BLUR_EXTENTS = 0.015, 0.005
+_FINE_KINDS = (RegionKind.FOUNTAIN, RegionKind.BRUSHWORK)
+"""In these, opposite directions lie close together."""
 _FAR_SIZE = 0.2
 """Of things at the far end of level ground, against those at the bottom of the photo."""
 _MIN_GROUND_SHARE = 1 / 3
@@ -145,12 +149,12 @@ def estimate_motion(photo: np.ndarray, regions: np.ndarray, arrows: Sequence[Arr
     regions, steered = _assigned(regions, arrows)
     kinds = resize_regions(regions, grid_size(size, _FIELD_CELLS))
     streaks = _streaks(photo, regions, kinds.shape)
-    wind = _wind(photo, regions, steered.get(RegionKind.SKY, []))
+    wind = _wind(photo, regions, [arrow for kind in SKIES for arrow in steered.get(kind, [])])
 
     def field_of(kind: RegionKind, body: np.ndarray) -> np.ndarray:
         if kind in steered:
             return along_arrows(steered[kind], body, size)
-        return _natural(kind, body, kinds, streaks, wind) * (KINDS[kind].speed * extent(size) / 1000)
+        return _natural(photo, kind, body, kinds, streaks, wind) * (KINDS[kind].speed * extent(size) / 1000)
 
     velocity = np.zeros((*size, 2), np.float32)
     for layer in LAYERS:
@@ -159,7 +163,7 @@ def estimate_motion(photo: np.ndarray, regions: np.ndarray, arrows: Sequence[Arr
             for kind in layer:
                 for body in _bodies(kinds, kind):
                     field[body] = field_of(kind, body)[body]
-            blur_extents = _JET_BLUR_EXTENTS if RegionKind.FOUNTAIN in layer else _FIELD_BLUR_EXTENTS
+            blur_extents = _FINE_BLUR_EXTENTS if layer[0] in _FINE_KINDS else _FIELD_BLUR_EXTENTS
             field = speed * smoothed(nearest_filled(field, known), blur_extents)
             np.copyto(velocity, resize_mask(field, size), where=np.isin(regions, layer)[..., None])
     return PhotoMotion(regions, velocity, speed, wind)
@@ -207,11 +211,15 @@ def _wind(photo: np.ndarray, regions: np.ndarray, sky_arrows: Sequence[Arrow]) -
     return -1 if sum(outward[0] for outward in flags if outward is not None) < 0 else 1
 
 
-def _natural(kind: RegionKind, body: np.ndarray, kinds: np.ndarray, streaks: np.ndarray, wind: int) -> np.ndarray:
+def _natural(
+    photo: np.ndarray, kind: RegionKind, body: np.ndarray, kinds: np.ndarray, streaks: np.ndarray, wind: int
+) -> np.ndarray:
     """Velocity of a connected region relative to the speed of its kind, [h,w,2]."""
     everywhere = np.ones((*body.shape, 1), np.float32)
     if kind == RegionKind.SKY:  # level ground upside down, with the root of the true perspective, which would shear tall clouds
         return everywhere * (wind, 0) * np.sqrt(nearness(body[::-1]))[::-1, None]
+    if kind == RegionKind.BRUSHWORK:
+        return along_strokes(photo, body, everywhere * (wind, 0))
     if kind == RegionKind.SMOKE:
         return everywhere * _SMOKE_DIRECTION * (wind, 1) + _EDDY_SPEED * eddies(body.shape)
     if kind == RegionKind.FIRE:
@@ -320,7 +328,7 @@ def along_arrows(arrows: Sequence[Arrow], body: np.ndarray, size: tuple[int, ...
 def _bodies(kinds: np.ndarray, kind: RegionKind) -> Iterator[np.ndarray]:
     """The connected regions of a kind; sky and sea go on behind whatever divides them."""
     mask = kinds == kind
-    if kind not in (RegionKind.SKY, RegionKind.SEA):
+    if kind not in (*SKIES, RegionKind.SEA):
         yield from (body.in_frame(mask.shape) for body in components(mask))
     elif mask.any():
         yield mask

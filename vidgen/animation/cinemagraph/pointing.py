@@ -13,6 +13,7 @@ from vidgen.animation.cinemagraph.head import LIKELY, SUSPECTED
 from vidgen.animation.cinemagraph.plumes import mouth_in, mouth_of
 from vidgen.animation.cinemagraph.regions import BODIES, RegionKind, bodies_under
 from vidgen.animation.cinemagraph.solids import CHIMNEYS, VESSELS
+from vidgen.animation.cinemagraph.strokes import is_painted
 from vidgen.animation.images import size_text
 from vidgen.errors import ConfigError, InputError
 from vidgen.media.imaging.areas import connected_to
@@ -264,7 +265,8 @@ def _kind(pointer: Pointer, contents: PhotoContents, outline: np.ndarray) -> Reg
     likelihoods = {name: float(contents.probability(name)[outline].mean()) for name in kinds}
     likeliest = max(likelihoods, key=likelihoods.__getitem__)
     if likelihoods[likeliest] >= _MIN_PROBABILITY:
-        return kinds[likeliest]
+        has_strokes = likeliest == "sky" and is_painted(contents.photo, np.maximum(contents.probability("sky"), outline))
+        return RegionKind.BRUSHWORK if has_strokes else kinds[likeliest]
     if pointer.movement == "auto":
         if being > max(thing, SUSPECTED):
             return RegionKind.CHEST

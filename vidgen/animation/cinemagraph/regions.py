@@ -22,7 +22,8 @@ class RegionKind(IntEnum):
     SMOKE includes steam. PAINTED is whatever a user marks that was not recognized. FOLIAGE sways in its place. A PLANT, the CLOTH
     of a flag, a DRAPE such as laundry, and a PENDANT such as a lantern are bodies: each connected area is cut out, and swings
     before what is behind it. A LIGHT, such as lightning, flickers and keeps its shape. A FLOATING body rocks, and a CHEST
-    breathes. Steam or smoke that the photo does not have rises from each STEAM_SOURCE and SMOKE_SOURCE.
+    breathes. Steam or smoke that the photo does not have rises from each STEAM_SOURCE and SMOKE_SOURCE. BRUSHWORK is a sky in
+    a painting, which flows along its strokes.
     """
 
     STILL = 0
@@ -45,6 +46,7 @@ class RegionKind(IntEnum):
     CHEST = 17
     STEAM_SOURCE = 18
     SMOKE_SOURCE = 19
+    BRUSHWORK = 20
 
 
 class Traits(NamedTuple):
@@ -72,6 +74,7 @@ class Traits(NamedTuple):
 KINDS = {
     RegionKind.STILL: Traits("000000"),
     RegionKind.SKY: Traits("87ceeb", ("sky",), "sky drifts", 0.6, has_direction=True),
+    RegionKind.BRUSHWORK: Traits("6a5acd", ("sky",), "sky flows along its strokes", 1.8),
     RegionKind.SMOKE: Traits("ff8c00", ("smoke",), "smoke drifts", 2.2, has_direction=True, catches_eye=True),
     RegionKind.FALL: Traits("da70d6", ("water",), "water falls", 5.0, has_direction=True, catches_eye=True),
     RegionKind.RIVER: Traits("32cd32", ("water",), "water flows", 2.0, has_direction=True),
@@ -98,6 +101,7 @@ SUBSTANCES = {
 """The kinds that a user means by each word."""
 BODIES = [kind for kind in KINDS if KINDS[kind].is_body]
 EYE_CATCHING = [kind for kind in RegionKind if KINDS[kind].catches_eye]
+SKIES = SUBSTANCES["sky"]
 OPEN_WATER = [RegionKind.LAKE, RegionKind.SEA, RegionKind.RIVER]
 SOURCES = [RegionKind.STEAM_SOURCE, RegionKind.SMOKE_SOURCE]
 _COLORS = np.array([list(bytes.fromhex(KINDS[kind].color)) for kind in RegionKind], np.uint8)

@@ -14,7 +14,7 @@ import numpy as np
 from vidgen.animation.cinemagraph.bodies import Body, waterline
 from vidgen.animation.cinemagraph.grids import convex_hull, coordinates, extent, sampled_sharply, smoothstep, window_around
 from vidgen.animation.cinemagraph.oscillation import Oscillation, random_phase
-from vidgen.animation.cinemagraph.regions import OPEN_WATER, RegionKind
+from vidgen.animation.cinemagraph.regions import OPEN_WATER, SKIES, RegionKind
 from vidgen.animation.cinemagraph.wind import Wind
 from vidgen.media.imaging.masks import distance_to, grown
 
@@ -81,7 +81,7 @@ class Rocking:
         own = self.body.area.in_frame(regions.shape)[self._window]
         kinds = regions[self._window]
         rope_pixels = _ROPE_EXTENTS * extent(regions.shape)
-        is_water, is_sky = np.isin(kinds, OPEN_WATER), np.isin(kinds, (RegionKind.SKY, RegionKind.SMOKE))
+        is_water, is_sky = np.isin(kinds, OPEN_WATER), np.isin(kinds, (*SKIES, RegionKind.SMOKE))
         is_shore = grown(grown(~(own | is_water | is_sky), -rope_pixels), rope_pixels)
         is_horizon = grown(is_water, rope_pixels) & is_sky
         from_body = (distance_to(own) - way_pixels).clip(0)

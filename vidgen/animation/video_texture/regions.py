@@ -6,7 +6,7 @@ from dataclasses import replace
 import numpy as np
 
 from vidgen.animation.cinemagraph.contents import PhotoContents
-from vidgen.animation.cinemagraph.regions import RegionKind, read_regions, resize_regions
+from vidgen.animation.cinemagraph.regions import SKIES, RegionKind, read_regions, resize_regions
 from vidgen.animation.cinemagraph.steering import NothingFoundError, Steering, apply_pointers, steered_regions
 from vidgen.animation.images import InputImage
 from vidgen.animation.video_texture.footage import Footage
@@ -18,7 +18,7 @@ _KINDS = {
     "falling water": [RegionKind.FALL, RegionKind.FOUNTAIN],
     "open water": [RegionKind.LAKE, RegionKind.SEA, RegionKind.RIVER],
     "smoke": [RegionKind.SMOKE],
-    "sky": [RegionKind.SKY],
+    "sky": SKIES,
 }
 """What can take its motion from a clip of the same name."""
 _MIN_RECOGNIZED_SHARE = 0.15

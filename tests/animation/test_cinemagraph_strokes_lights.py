@@ -1,16 +1,21 @@
-"""A painted sky flows along its strokes."""
+"""A painted sky flows along its strokes, lights twinkle at night, and fireworks run outward."""
 
 import cv2
 import numpy as np
 import pytest
 
+import vidgen
 from tests.animation.test_cinemagraph_fluids import PHOTO, SIZE, flows, regions_of
-from tests.animation.test_cinemagraph_wind_flames_camera import loop, recognizing
-from vidgen.animation.cinemagraph.contents import find_regions
+from tests.animation.test_cinemagraph_wind_flames_camera import SLIVERS, loop, recognizing
+from vidgen.animation.cinemagraph.contents import PhotoContents, find_regions
 from vidgen.animation.cinemagraph.grids import coordinates
 from vidgen.animation.cinemagraph.motion import Arrow, estimate_motion
-from vidgen.animation.cinemagraph.regions import RegionKind
+from vidgen.animation.cinemagraph.outlining import Outliner
+from vidgen.animation.cinemagraph.regions import RegionKind, to_colors
+from vidgen.animation.cinemagraph.steering import Steering
 from vidgen.animation.clips import loop_gap
+from vidgen.errors import InputError
+from vidgen.media.imaging.masks import distance_to
 
 
 def swirl():
@@ -56,3 +61,95 @@ def test_an_arrow_steers_a_painted_sky_and_turns_the_wind():
     motion = estimate_motion(PHOTO, regions_of(brushwork=np.s_[:60]), [Arrow(100, 30, -1, 0)])
     assert motion.wind == -1
     assert motion.velocity[30, 100] == pytest.approx((-1, 0), abs=0.01)
+
+
+LAMPS = [(30, 40), (110, 50), (200, 100)]
+
+
+def street(background):
+    photo = (PHOTO // 8 + background).astype(np.uint8)
+    for center in LAMPS:
+        cv2.circle(photo, center, 1, (255, 240, 170), cv2.FILLED)
+    return photo
+
+
+def burst():
+    photo = np.full((*SIZE, 3), (10, 10, 40), np.uint8)
+    random = np.random.default_rng(0)
+    for angle in np.linspace(0, 2 * np.pi, 48, endpoint=False):
+        for radius in np.arange(random.uniform(4, 14), 45, 14):
+            start, end = (
+                np.rint(16 * ((120, 70) + one * np.array([np.cos(angle), np.sin(angle)]))) for one in (radius, radius + 10)
+            )
+            cv2.line(photo, start.astype(int).tolist(), end.astype(int).tolist(), (255, 170, 60), 1, cv2.LINE_AA, 4)
+    return photo
+
+
+def steered(photo, **options):
+    animation = vidgen.animate(photo, num_frames=36, steering=Steering(**{"camera": "none", **options}))
+    return np.stack(list(animation.frames)).astype(int), animation.motion
+
+
+def test_lights_twinkle_at_night_each_in_its_own_time_but_not_on_people(monkeypatch):
+    recognizing(monkeypatch, being=np.s_[8:12, 18:22])
+    monkeypatch.setattr(Outliner, "is_available", False)
+    photo = street(0)
+    frames, motion = steered(photo)
+    assert motion.description == "lights twinkle; the rest is still"
+    first, second, on_person = (frames[:, y - 2 : y + 3, x - 2 : x + 3].mean((1, 2, 3)) for x, y in LAMPS)
+    assert min(np.ptp(first), np.ptp(second)) > 15
+    assert np.corrcoef(first, second)[0, 1] < 0.8
+    assert np.ptp(on_person) == 0
+    assert (frames == photo)[:, distance_to(motion.regions > 0) > 6].all()
+    assert loop_gap(list(frames.astype(np.uint8))) < 2
+
+
+def test_by_day_lights_only_twinkle_if_they_are_named_or_painted(monkeypatch):
+    recognizing(monkeypatch)
+    photo = street(100)
+    assert not find_regions(photo).any()
+    for options in ({"pointers": [("lights", "auto")]}, {"mask": to_colors(regions_of(lamps=np.s_[30:60]))}):
+        assert np.ptp(steered(photo, **options)[0][:, 40, 30, 0]) > 20
+    with pytest.raises(InputError, match="'fireworks': found nothing"):
+        steered(photo, pointers=[("fireworks", "auto")])
+
+
+def test_one_light_is_stilled_by_a_click_and_all_by_their_strength(monkeypatch):
+    recognizing(monkeypatch)
+    photo = street(0)
+    frames, _ = steered(photo, pointers=[(LAMPS[0], "still")])
+    assert [np.ptp(frames[:, y, x], axis=0).any() for x, y in LAMPS] == [False, True, True]
+    frames, motion = steered(photo, strengths={"lights": 0})
+    assert (frames == photo).all()
+    assert motion.description == "the photo is still"
+
+
+def test_fireworks_and_their_light_run_outward_in_their_own_color(monkeypatch):
+    recognizing(monkeypatch, sky=np.s_[:])
+    photo = burst()
+    frames, motion = steered(photo, only=["fireworks"])
+    assert motion.description == "fireworks burst; the rest is still"
+    ways = coordinates(SIZE) - (120, 70)
+    radii = np.hypot(*ways.T).T
+    ring = (radii > 10) & (radii < 40)
+    assert (motion.regions[ring] == RegionKind.FIREWORKS).all()
+    assert (ways * motion.velocity).sum(2)[ring].min() > 0
+    inner, outer = (frames[:, abs(radii - radius) < 4, 0].mean(1).argmin() for radius in (15, 30))
+    assert 3 < (outer - inner) % 36 < 16
+    sparks = frames[frames[..., 0] > 100]
+    assert (sparks[:, 0] >= sparks[:, 1]).all()
+    assert (frames == photo)[:, radii > 65].all()
+
+
+@pytest.mark.parametrize(("name", "background"), [("plant", 0), ("thing", 0), ("sky", 150)])
+def test_blooms_wheels_and_rays_in_a_bright_sky_are_no_fireworks(name, background, monkeypatch):
+    recognizing(monkeypatch, **{name: np.s_[:]})
+    assert not PhotoContents(np.maximum(burst(), background)).fireworks.any()
+
+
+@pytest.mark.parametrize("kind", [RegionKind.BRUSHWORK, RegionKind.LAMPS, RegionKind.FIREWORKS])
+@pytest.mark.parametrize("place", [*SLIVERS, np.s_[:]])
+def test_any_mask_of_these_kinds_leaves_what_is_far_untouched(kind, place):
+    regions = regions_of(**{kind.name: place})
+    is_far = distance_to(regions > 0) > 10
+    assert (loop(PHOTO, regions, 2)[:, is_far] == PHOTO[is_far]).all()

@@ -1,7 +1,8 @@
 """Loops in which a photo comes to life.
 
-head -> contents          what each patch shows, and where: detection, lights, loose_things (plants, naming), solids, depth_maps
-     -> steering          what moves, and how: pointing, arrows (routes), motion, camera_choice (depth, shots, corridor)
-     -> rendering         fluids, foliage, bodies (wind, swaying, rocking), breathing, journeys, flames, plumes, parallax
+head -> contents          what each patch shows, and where: detection, lights, fireworks, loose_things (plants, naming),
+                          solids, depth_maps
+     -> steering          what moves, and how: pointing, arrows (routes), motion (strokes), camera_choice (depth, shots, corridor)
+     -> rendering         fluids, foliage, bodies (wind, swaying, rocking), breathing, journeys, flames, twinkles, plumes, parallax
      -> framing
 """

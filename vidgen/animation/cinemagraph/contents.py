@@ -13,9 +13,10 @@ import numpy as np
 from vidgen.animation.cinemagraph import head
 from vidgen.animation.cinemagraph.depth_maps import sharpened
 from vidgen.animation.cinemagraph.detection import refined
+from vidgen.animation.cinemagraph.fireworks import fireworks_in
 from vidgen.animation.cinemagraph.grids import convex_hull, extent, sampled
 from vidgen.animation.cinemagraph.head import CERTAIN, LIKELY, SUSPECTED
-from vidgen.animation.cinemagraph.lights import blaze_in, bolts_in, is_like_a_candle, small_flame_in
+from vidgen.animation.cinemagraph.lights import blaze_in, bolts_in, is_like_a_candle, is_night, lamps_in, small_flame_in
 from vidgen.animation.cinemagraph.loose_things import LooseThings
 from vidgen.animation.cinemagraph.naming import Finder
 from vidgen.animation.cinemagraph.outlining import Outliner
@@ -53,6 +54,7 @@ _POLE_OVERSHOOT = 0.3
 _BLAZE_AREA = 0.02
 """Share of the photo from which a fire also has dim, red tongues."""
 _MIN_LIGHTNING_AREA = 0.01
+_MAX_LAMP_AREA = 0.02
 
 _MIN_CLOTH_AREA = 0.002
 _MIN_SUBJECT_AREA, _MAX_SUBJECT_AREA = 0.01, 0.8
@@ -101,10 +103,13 @@ class PhotoContents:
 
     @cached_property
     def protected(self) -> np.ndarray:
-        """Lettering, people and animals; the larger ones with all that SAM counts to them, such as a gown that looks like smoke."""
-        is_being = self.probability("being") > LIKELY
-        outlines = self._outlines(["being"], _MIN_SUBJECT_AREA)
-        return is_being | (self.probability("lettering") > SUSPECTED) | union(outlines, self.size)
+        """Lettering, people and animals."""
+        return self._beings | (self.probability("lettering") > SUSPECTED)
+
+    @cached_property
+    def _beings(self) -> np.ndarray:
+        """People and animals; the larger ones with all that SAM counts to them, such as a gown that looks like smoke."""
+        return (self.probability("being") > LIKELY) | union(self._outlines(["being"], _MIN_SUBJECT_AREA), self.size)
 
     @cached_property
     def regions(self) -> np.ndarray:
@@ -112,12 +117,13 @@ class PhotoContents:
         if (self.photo == self.photo[0, 0]).all():  # the head would take it for sky
             return np.zeros(self.size, np.uint8)
         regions = self._fluids.copy()
-        if (bolts := self._bolts()).any():
+        if (bolts := self._bolts() & ~self.fireworks).any():
             regions[np.isin(regions, (*SKIES, RegionKind.SMOKE))] = RegionKind.STILL  # bolts do not drift
             regions[bolts] = RegionKind.LIGHT
         is_held = resize_regions(self.loose_things.bouquets.view(np.uint8), self.size) > 0
         regions[self._foliage(is_solid=(regions == RegionKind.STILL) & ~is_held)] = RegionKind.FOLIAGE
         regions[self._flames()] = RegionKind.FIRE
+        regions[self.fireworks] = RegionKind.FIREWORKS
         if regions.any():
             regions[self.protected] = RegionKind.STILL
         self.loose_things.draw(self.loose_things.plants() + self.loose_things.hanging(), regions)
@@ -130,7 +136,23 @@ class PhotoContents:
             sails = bodies_under(regions * (boats == 0), thing)  # that were taken for flags
             boats[thing | sails] = number
         add_bodies(regions, boats, [RegionKind.FLOATING] * len(self.solids.floating))
+        if is_night(self.photo) or self.fireworks.any():
+            regions[self.lamps_among(regions)] = RegionKind.LAMPS
         return regions
+
+    def lamps_among(self, regions: np.ndarray) -> np.ndarray:
+        """What can twinkle. What shines on people, large things, plants, water or the ground is a reflection."""
+        reflects = self.probability("being", "plant", "cloth", "fire", "lightning", *head.LEVEL_CLASSES) > LIKELY
+        reflects |= regions == RegionKind.FIRE
+        reflects |= without_small(self.probability("thing") > LIKELY, _MAX_LAMP_AREA * self._area)
+        is_free = np.isin(regions, (RegionKind.STILL, RegionKind.SKY, RegionKind.LAMPS)) & ~grown(reflects, self._patch_pixels / 2)
+        lamps = lamps_in(self.photo, is_free)
+        return lamps & ~self._beings if lamps.any() else lamps
+
+    @cached_property
+    def fireworks(self) -> np.ndarray:
+        """Bursts of sparks."""
+        return fireworks_in(self.photo, self.probability("sky", "smoke", "lightning", "fire", "fountain"))
 
     @cached_property
     def _fluids(self) -> np.ndarray:

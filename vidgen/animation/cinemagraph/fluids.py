@@ -8,6 +8,7 @@ import cv2
 import numpy as np
 
 from vidgen.animation.cinemagraph.grids import coordinates, doubled, extent, grid_size, odd_side, sampled, smoothed
+from vidgen.animation.cinemagraph.lights import highlights
 from vidgen.animation.cinemagraph.motion import LAYERS, PhotoMotion, nearness
 from vidgen.animation.cinemagraph.regions import OPEN_WATER, SKIES, RegionKind
 from vidgen.animation.images import resize_mask
@@ -53,6 +54,7 @@ _HORIZON_EXTENTS = 0.012
 """On each side of the horizon, which stays still."""
 _DROP_EXTENTS = 0.025
 """The greatest width of a drop or streak of spray."""
+_SPARK_TRAVEL_EXTENTS = 0.02
 _STROKE_EXTENTS, _STROKE_TRAVEL_EXTENTS = 0.04, 0.035
 """Narrower things in a painted sky are strokes, which go so far in a cycle."""
 _STROKE_SHARPENING = 0.4
@@ -289,6 +291,15 @@ class _Spray(_Advection):
         return cv2.morphologyEx(colors, cv2.MORPH_TOPHAT, cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (side, side)))
 
 
+class _Sparks(_Spray):
+    """Fireworks. Their sparks go a short way, or those near the center of a burst would swell."""
+
+    travel_extents = _SPARK_TRAVEL_EXTENTS
+
+    def moving_part(self, colors: np.ndarray) -> np.ndarray:
+        return highlights(colors, _DROP_EXTENTS * self.extent / extent(self.size))
+
+
 class _Strokes(_Current):
     """A painted sky. Its strokes run along themselves for a short way, so stars and clouds keep their places and shapes."""
 
@@ -301,7 +312,7 @@ class _Strokes(_Current):
         return cv2.addWeighted(moved, 1 + _STROKE_SHARPENING, cv2.GaussianBlur(moved, (3, 3), 0), -_STROKE_SHARPENING, 0)
 
 
-_OWN_ADVECTIONS = {RegionKind.FOUNTAIN: _Spray, RegionKind.BRUSHWORK: _Strokes}
+_OWN_ADVECTIONS = {RegionKind.FOUNTAIN: _Spray, RegionKind.FIREWORKS: _Sparks, RegionKind.BRUSHWORK: _Strokes}
 
 
 class _Ripples(FluidLayer):

@@ -65,7 +65,7 @@ class Foliage:
     ) -> None:
         self._size = regions.shape[0], regions.shape[1]
         grid = grid_size(self._size, _CELLS)
-        is_held = np.isin(regions, (RegionKind.STILL, RegionKind.LIGHT, RegionKind.CHEST, *BODIES))
+        is_held = np.isin(regions, (RegionKind.STILL, RegionKind.LIGHT, RegionKind.LAMPS, RegionKind.CHEST, *BODIES))
         held_cells = touched_cells(is_held, grid)
         reach = feathered(touched_cells(regions == RegionKind.FOLIAGE, grid), _YIELD_EXTENTS * extent(grid))
         looseness = _freedom(held_cells, _LEAF_HELD_EXTENTS) * reach

@@ -1,4 +1,4 @@
-"""Outline flames and lightning by their brightness, inside the rough area where the head sees them. Masks are bool [H,W]."""
+"""Outline flames, lightning and lamps by their brightness, inside the rough area that the head allows. Masks are bool [H,W]."""
 
 import cv2
 import numpy as np
@@ -25,6 +25,13 @@ _CANDLE_SURROUNDINGS, _SURROUNDINGS_PERCENTILE = 0.8, 75
 """Of its brightness, which this percentile of its surroundings must stay below."""
 _BOLT_EXTENTS, _BOLT_LEVELS = 0.03, 25
 """The greatest width of a bolt, and its least contrast."""
+_LAMP_EXTENTS = 0.025
+"""The greatest width of a light that twinkles."""
+_LAMP_LEVELS, _LAMP_CONTRAST_LEVELS = 170, 90
+"""Its least brightness, and by how much it outshines its surroundings."""
+_LAMP_RIM_EXTENTS = 0.004
+_NIGHT_PERCENTILE, _NIGHT_LEVELS = 85, 90
+"""At night, this percentile of the photo is darker than this."""
 
 
 def blaze_in(photo: np.ndarray, rough: np.ndarray) -> np.ndarray:
@@ -54,6 +61,25 @@ def bolts_in(photo: np.ndarray, rough: np.ndarray) -> np.ndarray:
     side = odd_side(_BOLT_EXTENTS * extent(rough.shape))
     ridges = cv2.morphologyEx(cv2.cvtColor(photo, cv2.COLOR_RGB2GRAY), cv2.MORPH_TOPHAT, np.ones((side, side), np.uint8))
     return connected_to(rough, grown(rough, 2 * _REACH_EXTENTS * extent(rough.shape)) & (ridges > _BOLT_LEVELS))
+
+
+def highlights(photo: np.ndarray, width_extents: float = _LAMP_EXTENTS) -> np.ndarray:
+    """The light of what is small or thin and brighter than its surroundings, in its own hue; uint8 [H,W,3]."""
+    side = max(3, odd_side(width_extents * extent(photo.shape)))
+    gray = cv2.cvtColor(photo, cv2.COLOR_RGB2GRAY)
+    share = cv2.divide(cv2.morphologyEx(gray, cv2.MORPH_TOPHAT, np.ones((side, side), np.uint8)), gray, scale=255)
+    return cv2.multiply(photo, cv2.merge([share] * 3), scale=1 / 255)
+
+
+def is_night(photo: np.ndarray) -> bool:
+    """Whether nearly all of a photo is dark."""
+    return bool(np.percentile(cv2.cvtColor(photo, cv2.COLOR_RGB2GRAY), _NIGHT_PERCENTILE) < _NIGHT_LEVELS)
+
+
+def lamps_in(photo: np.ndarray, rough: np.ndarray) -> np.ndarray:
+    """Lamps, lit windows and stars, with their rims."""
+    is_bright = (photo.max(2) > _LAMP_LEVELS) & (highlights(photo).max(2) > _LAMP_CONTRAST_LEVELS)
+    return rough & grown(is_bright & rough, max(1, _LAMP_RIM_EXTENTS * extent(rough.shape)))
 
 
 def _bright_and_warm(photo: np.ndarray, light: np.ndarray, rough: np.ndarray, share: float) -> np.ndarray:

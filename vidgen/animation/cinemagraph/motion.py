@@ -11,6 +11,7 @@ import numpy as np
 from vidgen.animation.cinemagraph.bodies import away_from_pole
 from vidgen.animation.cinemagraph.camera_paths import CameraMove
 from vidgen.animation.cinemagraph.corridor import DriveMove
+from vidgen.animation.cinemagraph.fireworks import from_bursts
 from vidgen.animation.cinemagraph.grids import coordinates, extent, gradient, grid_size, smoothed
 from vidgen.animation.cinemagraph.journeys import Journey
 from vidgen.animation.cinemagraph.regions import KINDS, SKIES, RegionKind, resize_regions
@@ -28,6 +29,7 @@ LAYERS = (
     [RegionKind.SEA, RegionKind.RIVER, RegionKind.FALL],
     [RegionKind.FOUNTAIN],
     [RegionKind.FIRE],
+    [RegionKind.FIREWORKS],
     [RegionKind.PAINTED],
 )
 """Kinds that flow into one another."""
@@ -40,7 +42,7 @@ _GUIDANCE = 6.0
 
 _FIELD_CELLS = 160
 _FIELD_BLUR_EXTENTS, _FINE_BLUR_EXTENTS = 0.015, 0.005
-_FINE_KINDS = (RegionKind.FOUNTAIN, RegionKind.BRUSHWORK)
+_FINE_KINDS = (RegionKind.FOUNTAIN, RegionKind.BRUSHWORK, RegionKind.FIREWORKS)
 """In these, opposite directions lie close together."""
 _FAR_SIZE = 0.2
 """Of things at the far end of level ground, against those at the bottom of the photo."""
@@ -116,7 +118,7 @@ class PhotoMotion:
     @property
     def description(self) -> str:
         """One line, such as "sky drifts right, water falls; the rest is still"."""
-        present = [kind for kind in KINDS if kind != RegionKind.STILL and (self.regions == kind).any()]
+        present = [kind for kind in KINDS if kind != RegionKind.STILL and self.factors[kind] and (self.regions == kind).any()]
         parts = list(dict.fromkeys(map(self._phrase, present)))
         parts += [f"an object travels {_way(*journey.velocity)}" for journey in self.journeys]
         if self.camera is not None:
@@ -220,6 +222,8 @@ def _natural(
         return everywhere * (wind, 0) * np.sqrt(nearness(body[::-1]))[::-1, None]
     if kind == RegionKind.BRUSHWORK:
         return along_strokes(photo, body, everywhere * (wind, 0))
+    if kind == RegionKind.FIREWORKS:
+        return guided(_unit(from_bursts(photo, body)), streaks)
     if kind == RegionKind.SMOKE:
         return everywhere * _SMOKE_DIRECTION * (wind, 1) + _EDDY_SPEED * eddies(body.shape)
     if kind == RegionKind.FIRE:
@@ -326,9 +330,9 @@ def along_arrows(arrows: Sequence[Arrow], body: np.ndarray, size: tuple[int, ...
 
 
 def _bodies(kinds: np.ndarray, kind: RegionKind) -> Iterator[np.ndarray]:
-    """The connected regions of a kind; sky and sea go on behind whatever divides them."""
+    """The connected regions of a kind; sky, sea and fireworks go on behind whatever divides them."""
     mask = kinds == kind
-    if kind not in (*SKIES, RegionKind.SEA):
+    if kind not in (*SKIES, RegionKind.SEA, RegionKind.FIREWORKS):
         yield from (body.in_frame(mask.shape) for body in components(mask))
     elif mask.any():
         yield mask

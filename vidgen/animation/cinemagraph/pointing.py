@@ -11,7 +11,7 @@ from vidgen.animation.cinemagraph.contents import PhotoContents
 from vidgen.animation.cinemagraph.grids import point_mask
 from vidgen.animation.cinemagraph.head import LIKELY, SUSPECTED
 from vidgen.animation.cinemagraph.plumes import mouth_in, mouth_of
-from vidgen.animation.cinemagraph.regions import BODIES, RegionKind, bodies_under
+from vidgen.animation.cinemagraph.regions import BODIES, KINDS, RegionKind, bodies_under
 from vidgen.animation.cinemagraph.solids import CHIMNEYS, VESSELS
 from vidgen.animation.cinemagraph.strokes import is_painted
 from vidgen.animation.images import size_text
@@ -44,6 +44,8 @@ _KINDS["auto"] = {**_KINDS["sway"], **_KINDS["flow"], **_KINDS["flicker"], "lake
 _OTHERWISE = {"sway": RegionKind.CLOTH, "flow": RegionKind.PAINTED, "flicker": RegionKind.LIGHT}
 _VAPORS = {"steam": (RegionKind.STEAM_SOURCE, VESSELS), "smoke": (RegionKind.SMOKE_SOURCE, CHIMNEYS)}
 """Each of these movements has a kind of source, and the names of things that it usually rises from."""
+_LIGHT_WORDS = {"lights": RegionKind.LAMPS, "fireworks": RegionKind.FIREWORKS}
+_OF_LIGHTS = ("auto", "flicker", "still")
 _MIN_PROBABILITY = 0.15
 """Over an outline. It is low, since the user has already said that this moves."""
 _MAX_PENDANT_AREA = 0.1
@@ -94,6 +96,10 @@ def pointed(regions: np.ndarray, contents: PhotoContents, pointers: Sequence[Poi
         point = None if isinstance(pointer.at, str) else np.multiply(pointer.at, scale)
         if pointer.movement in _VAPORS or (pointer.movement == "auto" and str(pointer.at).lower() in _VAPORS):
             _add_vapor(regions, pointer, point, contents)
+        elif pointer.movement in _OF_LIGHTS and str(pointer.at).lower() in _LIGHT_WORDS:
+            _add_lights(regions, pointer, contents)
+        elif pointer.movement in _OF_LIGHTS and point is not None and _lights_at(point, regions).any():
+            regions[_lights_at(point, regions)] *= pointer.movement != "still"
         else:
             _add_motion(regions, pointer, point, contents)
     return regions
@@ -164,6 +170,23 @@ def _draw(regions: np.ndarray, pointer: Pointer, outline: np.ndarray, contents: 
         regions[chest & (outline | np.isin(regions, (RegionKind.STILL, RegionKind.FOLIAGE)))] = kind
     else:
         regions[outline | bodies_under(regions, outline)] = kind
+
+
+def _add_lights(regions: np.ndarray, pointer: Pointer, contents: PhotoContents) -> None:
+    """Let all lights twinkle even by day, or all fireworks burst; or still them."""
+    kind = _LIGHT_WORDS[str(pointer.at).lower()]
+    if pointer.movement == "still":
+        regions[regions == kind] = RegionKind.STILL
+        return
+    if not (found := contents.fireworks if kind == RegionKind.FIREWORKS else contents.lamps_among(regions)).any():
+        hint = f"paint them in #{KINDS[kind].color}, and pass that as `mask`"
+        raise InputError(f"{pointer}: found nothing", hint=hint)
+    regions[found] = kind
+
+
+def _lights_at(point: np.ndarray, regions: np.ndarray) -> np.ndarray:
+    """The mask of the lamp or the fireworks that were already found at a pixel; SAM might answer with the whole building."""
+    return connected_to(point_mask(point, regions.shape), np.isin(regions, list(_LIGHT_WORDS.values())))
 
 
 def _add_vapor(regions: np.ndarray, pointer: Pointer, point: np.ndarray | None, contents: PhotoContents) -> None:

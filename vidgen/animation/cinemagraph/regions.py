@@ -23,7 +23,7 @@ class RegionKind(IntEnum):
     of a flag, a DRAPE such as laundry, and a PENDANT such as a lantern are bodies: each connected area is cut out, and swings
     before what is behind it. A LIGHT, such as lightning, flickers and keeps its shape. A FLOATING body rocks, and a CHEST
     breathes. Steam or smoke that the photo does not have rises from each STEAM_SOURCE and SMOKE_SOURCE. BRUSHWORK is a sky in
-    a painting, which flows along its strokes.
+    a painting, which flows along its strokes. What is small and bright twinkles among LAMPS, and runs outward in FIREWORKS.
     """
 
     STILL = 0
@@ -47,6 +47,8 @@ class RegionKind(IntEnum):
     STEAM_SOURCE = 18
     SMOKE_SOURCE = 19
     BRUSHWORK = 20
+    LAMPS = 21
+    FIREWORKS = 22
 
 
 class Traits(NamedTuple):
@@ -84,6 +86,8 @@ KINDS = {
     RegionKind.FOUNTAIN: Traits("9370db", ("water",), "a fountain plays", 7.0, catches_eye=True),
     RegionKind.FIRE: Traits("dc143c", ("smoke", "fire"), "flames flicker", 7.0, catches_eye=True),
     RegionKind.LIGHT: Traits("f0e68c", ("lightning",), "light flickers", catches_eye=True),
+    RegionKind.FIREWORKS: Traits("ff7f50", ("fireworks",), "fireworks burst", 1.6, catches_eye=True),
+    RegionKind.LAMPS: Traits("eee8aa", ("lights",), "lights twinkle"),
     RegionKind.FOLIAGE: Traits("9acd32", ("plants",), "plants sway"),
     RegionKind.PLANT: Traits("2e8b57", ("plants",), "plants sway", is_body=True, catches_eye=True),
     RegionKind.CLOTH: Traits("ff69b4", ("cloth",), "cloth waves", is_body=True, catches_eye=True),

@@ -24,6 +24,7 @@ from vidgen.animation.cinemagraph.regions import SOURCES, RegionKind, to_colors
 from vidgen.animation.cinemagraph.rigid import focus
 from vidgen.animation.cinemagraph.rocking import Rocking
 from vidgen.animation.cinemagraph.swaying import Swinging, Waving, is_cloth, reach_pixels
+from vidgen.animation.cinemagraph.twinkles import Bursts, Twinkle
 from vidgen.animation.cinemagraph.wind import Wind
 from vidgen.media.imaging.masks import Component, components, nearest_filled
 
@@ -153,3 +154,6 @@ def _lights(photo: np.ndarray, motion: PhotoMotion, num_frames: int, random: np.
         yield Flicker(photo, fire, strength, num_frames, random, flashes=False)
     if (light := motion.regions == RegionKind.LIGHT).any():
         yield Flicker(photo, light, motion.strength_of(RegionKind.LIGHT), num_frames, random, flashes=True)
+    for kind, layer in ((RegionKind.LAMPS, Twinkle), (RegionKind.FIREWORKS, Bursts)):
+        if (mask := motion.regions == kind).any():
+            yield layer(photo, mask, motion.strength_of(kind), num_frames, random)

@@ -51,7 +51,8 @@ class Steering:
     """Corrections to what moves in a photo, and how. Masks are files or arrays as large as the photo.
 
     Attributes:
-        only: which of "sky", "water", "smoke", "fire", "plants", "cloth", "boats" and "lightning" move; all by default.
+        only: which of "sky", "water", "smoke", "fire", "plants", "cloth", "boats", "lightning", "lights" and "fireworks" move;
+            all by default.
         mask: what moves, instead of what is found. It may be empty if a `camera` is chosen.
         freeze: what stays still, with every method.
         arrows: (x, y, dx, dy) each: what is at this pixel moves by so many pixels per frame, to the right and down. Sky and

@@ -106,7 +106,7 @@ class Animate(Shaped, OneImage, Consent, ClipTask):
     vary: Literal["motion", "texture", "layout"] = "motion"
     """What varies in a clip. motion keeps the scene, texture also regenerates cloth and solid objects, and layout rearranges the
     scene."""
-    only: tuple[Literal["sky", "water", "smoke", "fire", "plants", "cloth", "lightning", "boats"], ...] = ()
+    only: tuple[Literal["sky", "water", "smoke", "fire", "plants", "cloth", "lightning", "lights", "fireworks", "boats"], ...] = ()
     """Move only this; can be repeated."""
     camera: Literal["auto", "push", "pan", "orbit", "dolly-zoom", "drive", "none"] = "auto"
     """Move the camera, with parallax. Use drive for a photo of a street. With auto, it moves only if little else would."""

@@ -64,7 +64,8 @@ def shows_motion(photo: np.ndarray, regions: np.ndarray, min_area: float = _MIN_
 
 def moves_too_little(contents: PhotoContents, motion: PhotoMotion) -> bool:
     """Tell whether only a few percent of a photo would visibly move, and its subject is not among them."""
-    regions = motion.regions
+    regions = motion.regions * (motion.regions != RegionKind.LAMPS)  # twinkling alone is too little, however many lights there are
+    motion = replace(motion, regions=regions)
     if not shows_motion(contents.photo, regions, _MIN_AREA_IN_PORTRAIT if contents.is_portrait else _MIN_VISIBLE_AREA):
         return True
     of_beings = contents.share_of_beings

@@ -54,7 +54,8 @@ _POLE_OVERSHOOT = 0.3
 _BLAZE_AREA = 0.02
 """Share of the photo from which a fire also has dim, red tongues."""
 _MIN_LIGHTNING_AREA = 0.01
-_MAX_LAMP_AREA = 0.02
+_MIN_LAMPS_AREA, _MAX_LAMP_AREA = 0.0003, 0.02
+"""Shares of the photo: the least of all lights that shows, and the most of a thing that can be a lamp."""
 
 _MIN_CLOTH_AREA = 0.002
 _MIN_SUBJECT_AREA, _MAX_SUBJECT_AREA = 0.01, 0.8
@@ -136,8 +137,8 @@ class PhotoContents:
             sails = bodies_under(regions * (boats == 0), thing)  # that were taken for flags
             boats[thing | sails] = number
         add_bodies(regions, boats, [RegionKind.FLOATING] * len(self.solids.floating))
-        if is_night(self.photo) or self.fireworks.any():
-            regions[self.lamps_among(regions)] = RegionKind.LAMPS
+        if (is_night(self.photo) or self.fireworks.any()) and (lamps := self.lamps_among(regions)).mean() > _MIN_LAMPS_AREA:
+            regions[lamps] = RegionKind.LAMPS
         return regions
 
     def lamps_among(self, regions: np.ndarray) -> np.ndarray:

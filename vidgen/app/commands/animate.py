@@ -88,66 +88,64 @@ class Animate(Shaped, OneImage, Consent, ClipTask):
 
     clips: Annotated[Clips, Argument("[SOURCE]...", several="all", decides=False)] = ()
     out: Annotated[Source | None, Option("PATH", "-o", several="all", decides=False)] = None
-    """Video (.mp4 .webm .mkv .gif .apng .webp), or folder of PNG files.  [default: an .mp4 next to SOURCE]"""
+    """Video (.mp4 .webm .mkv .gif .apng .webp), or PNG folder.  [default: an .mp4 by SOURCE]"""
     open_: Open = False
     num_frames: Annotated[int, Field(ge=1, le=1_000_000)] | None = None
-    """Number of frames.  [default: 72, or 48 with a --method, or the length of the clip]"""
+    """Number of frames.  [default: 72; 48 with a --method; or the clip's]"""
     fps: Annotated[float, Field(ge=1, le=120)] | None = None
-    """Frame rate for a still image, or for the loop of a clip.  [default: 24, or 12 with a --method, or the clip's]"""
+    """Frame rate.  [default: 24; 12 with a --method; or the clip's]"""
     loop: bool = False
-    """Make the result loop seamlessly. Without --method, photos loop by default, and a clip is looped from its original frames."""
+    """Loop seamlessly, as photos do by default."""
     method: Literal["auto", "patch", "fast", "consingan", "singan"] = "auto"
-    """auto moves only the regions that can move. patch recombines patches of the source. fast trains a small model for a few
-    minutes. consingan and singan train those GANs, which takes longer."""
+    """auto moves what can move, patch recombines the source, fast trains for minutes, and the GANs longer."""
     like: Annotated[Source | None, Option("CLIP")] = None
-    """Move the photo's fire, water or smoke as in this clip. A folder saved with --run works too."""
+    """Move fire, water or smoke as in this clip, or in its --run."""
     weather: Annotated[str | None, Option("KIND[:STRENGTH]")] = None
-    """Let rain or snow fall, with a strength from 0 to 1, such as snow:0.3."""
+    """Let rain or snow fall, such as snow:0.3."""
     vary: Literal["motion", "texture", "layout"] = "motion"
-    """What varies in a clip. motion keeps the scene, texture also regenerates cloth and solid objects, and layout rearranges the
-    scene."""
+    """What is new in a clip; texture includes cloth and solid objects."""
     only: tuple[Literal["sky", "water", "smoke", "fire", "plants", "cloth", "lightning", "lights", "fireworks", "boats"], ...] = ()
     """Move only this; can be repeated."""
     camera: Literal["auto", "push", "pan", "orbit", "dolly-zoom", "drive", "none"] = "auto"
-    """Move the camera, with parallax. Use drive for a photo of a street. With auto, it moves only if little else would."""
+    """Move the camera; auto does if little else moves, and drive needs a street."""
     one_way: bool = False
-    """Move the camera in one direction, without returning. The video is then no loop."""
+    """Move the camera without returning; no loop."""
     depth: Annotated[Path | None, Option("IMAGE", several="each")] = None
-    """Depth map for the camera, instead of the estimated one: gray, floats or a color map."""
+    """Depth map, instead of the estimated one."""
     save_depth: Annotated[Path | None, Option("IMAGE", several=".png")] = None
-    """Also write the estimated depth map (.png; near is bright), which you can correct and pass as --depth."""
+    """Write the depth (.png; near is bright)."""
     click: Annotated[tuple[Annotated[str, AfterValidator(lambda text: _click(text) and text)], ...], Option("[HOW:]X,Y")] = ()
     """Move what is at X,Y; HOW is sway, flow, flicker, rock, breathe, steam, smoke or still. Can be repeated."""
     find: Annotated[tuple[Annotated[str, AfterValidator(lambda text: _word(text) and text)], ...], Option("[HOW:]WORD")] = ()
-    """Find an object by its name and move it, such as lanterns, steam:cup or breathe:dog. Can be repeated."""
+    """Move an object by its name, such as lights or steam:cup. Can be repeated."""
     arrow: Annotated[tuple[Annotated[str, AfterValidator(lambda text: _arrow(text) and text)], ...], Option("X,Y:DX,DY")] = ()
-    """Move what is at X,Y by DX,DY pixels per frame. Sky and water flow, and an object travels. Can be repeated."""
+    """Move what is at X,Y by DX,DY pixels per frame. Can be repeated."""
     mask: Annotated[Path | None, Option("IMAGE", several="each")] = None
-    """Mask of what moves, instead of what is found."""
+    """Mask of what moves."""
     freeze: Annotated[Path | None, Option("IMAGE", several="each")] = None
-    """Mask of what stays still, with any method."""
+    """Mask of what stays still."""
     save_mask: Annotated[Path | None, Option("IMAGE", several=".png")] = None
-    """Also write the mask of the moving regions (.png), which you can correct and pass as --mask."""
+    """Write the moving regions (.png), for --mask."""
     direction: Annotated[Annotated[str, AfterValidator(lambda text: _pair(text) and text)] | None, Option("X,Y")] = None
-    """One direction for all that moves: pixels per frame to the right and down."""
+    """Pixels per frame for all that moves."""
     flow: Annotated[Path | None, Option("FILE", several="each")] = None
-    """Direction for each pixel: a .flo file, in pixels per frame."""
+    """Pixels per frame for each pixel (.flo)."""
     strength: Annotated[float, Field(ge=0, le=10)] = 1.0
     """A further factor on --motion."""
     start_scale: Annotated[int, Field(ge=0)] | None = None
-    """Coarsest scale that moves; finer ones move less.  [default: by the content]"""
+    """Coarsest scale that moves."""
     alpha: Share = 0.1
-    """Pull toward the original image (SinGAN's alpha)."""
+    """SinGAN's pull toward the original image."""
     beta: Share = 0.9
     """Smoothness of the motion (SinGAN's beta)."""
     motion: Annotated[float, Field(ge=0, le=10)] = 1.0
-    """Speed; 2 moves a still image about twice as fast."""
+    """Speed."""
     motion_of: Annotated[
         tuple[Annotated[str, AfterValidator(lambda text: _factor(text) and text)], ...], Option("WHAT:FACTOR")
     ] = ()
-    """Speed of one kind of region (see --only), such as sky:0.5; can be repeated."""
+    """Speed of a kind of --only, such as sky:0.5."""
     score: bool = False
-    """Measure motion, sharpness and border artifacts."""
+    """Measure motion, sharpness and borders."""
     quality: VideoQuality = "good"
 
     def unused(self) -> Unused:

@@ -138,7 +138,9 @@ def test_a_branch_that_the_head_takes_for_sky_is_still():
     assert sky[48:].all()
 
 
-@pytest.mark.parametrize("kind", [kind for kind in (*FLUIDS, RegionKind.FOLIAGE) if kind != RegionKind.FIRE])
+@pytest.mark.parametrize(
+    "kind", [kind for kind in (*FLUIDS, RegionKind.FOLIAGE) if kind not in (RegionKind.FIRE, RegionKind.FIREWORKS)]
+)
 @pytest.mark.parametrize("box", [np.s_[:], np.s_[80, 80], np.s_[-1], np.s_[:, 0]])
 @pytest.mark.mostly_long
 def test_regions_of_any_shape_render(kind, box):

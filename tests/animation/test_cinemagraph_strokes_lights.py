@@ -32,14 +32,15 @@ def swirl():
     return picture
 
 
-def test_a_painted_sky_is_found_with_its_stars_and_a_smooth_one_drifts(monkeypatch):
+def test_a_painted_sky_is_found_with_its_stars_and_a_smooth_or_noisy_one_drifts(monkeypatch):
     recognizing(monkeypatch, sky=np.s_[:12], thing=np.s_[5:7, 11:13])
     painting = swirl()
     painting[120:] = (20, 60, 20)
     regions = find_regions(painting)
     assert (regions[:110] == RegionKind.BRUSHWORK).mean() > 0.98
     assert not regions[125:].any()
-    assert set(np.unique(find_regions(cv2.GaussianBlur(painting, (0, 0), 3)))) == {RegionKind.STILL, RegionKind.SKY}
+    for photo in (cv2.GaussianBlur(painting, (0, 0), 3), PHOTO):
+        assert set(np.unique(find_regions(photo))) == {RegionKind.STILL, RegionKind.SKY}
 
 
 def test_a_swirl_turns_as_a_whole_and_stays_sharp_above_still_ground():

@@ -3,7 +3,7 @@
 import cv2
 import numpy as np
 
-from vidgen.animation.cinemagraph.grids import coordinates, extent, gradient, grid_size, odd_side, smoothed
+from vidgen.animation.cinemagraph.grids import coordinates, extent, gradient, grid_size, line_tensor, odd_side, smoothed
 from vidgen.animation.cinemagraph.lights import highlights
 from vidgen.animation.images import resize_mask
 from vidgen.media.imaging.areas import connected_to
@@ -62,12 +62,9 @@ def from_bursts(photo: np.ndarray, mask: np.ndarray) -> np.ndarray:
 
 
 def _burst_scores(photo: np.ndarray, mask: np.ndarray) -> np.ndarray:
-    """How well the bright lines in a mask run toward each place, up to 1, on a coarse grid.
-
-    A line at the angle a is the vector (cos 2a, sin 2a), so that both of its ways count alike.
-    """
-    x, y = cv2.split(gradient(highlights(photo).max(2).astype(np.float32)) * mask[..., None])
-    parts = resize_mask(cv2.merge([y * y - x * x, -2 * x * y, x * x + y * y]), grid_size(mask.shape, _CELLS))
+    """How well the bright lines in a mask run toward each place, up to 1, on a coarse grid."""
+    slopes = gradient(highlights(photo).max(2).astype(np.float32)) * mask[..., None]
+    parts = resize_mask(line_tensor(slopes), grid_size(mask.shape, _CELLS))
     cosine, sine, energy = cv2.split(smoothed(parts, _LINE_EXTENTS))
     lines = [part / (energy + _NOISE_LEVELS**2) for part in (cosine, sine)]
     scores = np.zeros_like(energy)

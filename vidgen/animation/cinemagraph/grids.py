@@ -85,6 +85,12 @@ def gradient(values: np.ndarray) -> np.ndarray:
     return np.dstack(np.gradient(values)[::-1])
 
 
+def line_tensor(slopes: np.ndarray) -> np.ndarray:
+    """The lines across slopes g [H,W,2] as |g|^2 (cos 2a, sin 2a, 1). With twice their angle a, both ways of a line add up."""
+    x, y = cv2.split(slopes)
+    return cv2.merge([y * y - x * x, -2 * x * y, x * x + y * y])
+
+
 def sampled(values: np.ndarray, places: np.ndarray, border: int = cv2.BORDER_REFLECT) -> np.ndarray:
     """The values at places (x, y), float32 [h,w,2]. BORDER_REFLECT_101 would hang on a side of one pixel."""
     return cv2.remap(values, places, None, cv2.INTER_LINEAR, borderMode=border)

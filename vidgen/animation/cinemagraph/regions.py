@@ -76,7 +76,7 @@ class Traits(NamedTuple):
 KINDS = {
     RegionKind.STILL: Traits("000000"),
     RegionKind.SKY: Traits("87ceeb", ("sky",), "sky drifts", 0.6, has_direction=True),
-    RegionKind.BRUSHWORK: Traits("6a5acd", ("sky",), "sky flows along its strokes", 1.8),
+    RegionKind.BRUSHWORK: Traits("6a5acd", ("sky",), "sky flows along its strokes", 1.5),
     RegionKind.SMOKE: Traits("ff8c00", ("smoke",), "smoke drifts", 2.2, has_direction=True, catches_eye=True),
     RegionKind.FALL: Traits("da70d6", ("water",), "water falls", 5.0, has_direction=True, catches_eye=True),
     RegionKind.RIVER: Traits("32cd32", ("water",), "water flows", 2.0, has_direction=True),

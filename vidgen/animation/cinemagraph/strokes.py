@@ -3,16 +3,20 @@
 import cv2
 import numpy as np
 
-from vidgen.animation.cinemagraph.grids import extent, gradient, grid_size, smoothed
+from vidgen.animation.cinemagraph.grids import extent, gradient, grid_size, line_tensor, smoothed
 from vidgen.animation.images import resize_mask
 from vidgen.media.imaging.conditions import resize_image
-from vidgen.media.imaging.masks import grown
+from vidgen.media.imaging.masks import blurred, grown
 
 _CELLS = 400
 _MIN_AREA, _OUTLINE_CELLS = 0.03, 6
 """The share of the picture that tells, and the margin in which slopes belong to what stands before the sky."""
 _SMOOTH_PERCENTILE, _PAINT_LEVELS = 25, 2.0
 """A photographed sky is smooth somewhere, even between clouds. In paint, even that part has this slope, in levels per cell."""
+_SIDE_CELLS = 340
+"""On a grid with a shorter side, as of a thumbnail or a panorama, the same clouds are steeper."""
+_GRAIN_CELLS, _MIN_COHERENCE = 8, 0.2
+"""Strokes share a direction over this distance, and noise does not."""
 _STROKE_EXTENTS, _NOISE_LEVELS = 0.01, 1.0
 """Over this distance, strokes have one direction."""
 _LINK_POWER = 9
@@ -32,7 +36,9 @@ def is_painted(photo: np.ndarray, sky: np.ndarray) -> bool:
     inside = grown(resize_mask(sky, slopes.shape[:2]) > 0.5, -_OUTLINE_CELLS)
     if inside.mean() < _MIN_AREA:
         return False
-    return bool(np.percentile(np.hypot(*slopes[inside].T), _SMOOTH_PERCENTILE) > _PAINT_LEVELS)
+    least_slope = np.percentile(np.hypot(*slopes[inside].T), _SMOOTH_PERCENTILE) * min(1, min(inside.shape) / _SIDE_CELLS)
+    _, coherence = _lines(blurred(line_tensor(slopes), _GRAIN_CELLS))
+    return bool(least_slope > _PAINT_LEVELS and np.median(coherence[inside]) > _MIN_COHERENCE)
 
 
 def along_strokes(photo: np.ndarray, body: np.ndarray, rough: np.ndarray) -> np.ndarray:
@@ -40,12 +46,9 @@ def along_strokes(photo: np.ndarray, body: np.ndarray, rough: np.ndarray) -> np.
 
     A stroke has two ways. Neighbors on one stroke agree on theirs, so a swirl turns as a whole, partly against the rough direction.
     """
-    x, y = cv2.split(_slopes(photo))
-    parts = resize_mask(cv2.merge([y * y - x * x, -2 * x * y, x * x + y * y]), (body.shape[0], body.shape[1]))
-    cosine, sine, energy = cv2.split(smoothed(parts * body[..., None], _STROKE_EXTENTS))
-    coherence = body * np.hypot(cosine, sine) / (energy + _NOISE_LEVELS**2)
-    angle = np.arctan2(sine, cosine) / 2
-    tangents = np.dstack([np.cos(angle), np.sin(angle)])
+    parts = resize_mask(line_tensor(_slopes(photo)), (body.shape[0], body.shape[1]))
+    tangents, coherence = _lines(smoothed(parts * body[..., None], _STROKE_EXTENTS))
+    coherence *= body
     share = (coherence / _CLEAR_COHERENCE).clip(max=1)[..., None]
     wish = (tangents * rough).sum(2, dtype=np.float32) + _SWIRL_EXTENTS * extent(body.shape) * _curvature(tangents)
     return share * tangents * _signs(tangents, coherence, coherence * wish)[..., None] + (1 - share) * rough
@@ -53,6 +56,13 @@ def along_strokes(photo: np.ndarray, body: np.ndarray, rough: np.ndarray) -> np.
 
 def _slopes(photo: np.ndarray) -> np.ndarray:
     return gradient(cv2.cvtColor(resize_image(photo, grid_size(photo.shape, _CELLS)), cv2.COLOR_RGB2GRAY).astype(np.float32))
+
+
+def _lines(tensor: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """The tangents [h,w,2] of a smoothed `line_tensor`, and how well the lines around each cell agree with them, 0..1."""
+    cosine, sine, energy = cv2.split(tensor)
+    angle = np.arctan2(sine, cosine) / 2
+    return np.dstack([np.cos(angle), np.sin(angle)]), np.hypot(cosine, sine) / (energy + _NOISE_LEVELS**2)
 
 
 def _signs(tangents: np.ndarray, coherence: np.ndarray, wish: np.ndarray) -> np.ndarray:

@@ -16,7 +16,7 @@ _SUBSTANCES: dict[Group, list[str]] = {
     "wind": ["plants", "cloth"],
     "flames": ["fire"],
     "smoke": ["smoke"],
-    "light": ["lightning"],
+    "light": ["lightning", "lights", "fireworks"],
     "boats": ["boats"],
     "breath": ["breath"],
 }

@@ -20,7 +20,8 @@ NARROW = {"base_channels": 4, "num_downsamplings": 2, "num_blocks": 2}
 
 
 def _generator_of(recipe: str) -> dict[str, Any]:
-    return {**load_run_config(Path(recipe), []).model.generator.model_dump(exclude_defaults=True), "width": 0.25}
+    generator = load_run_config(Path(recipe), []).model.generator
+    return {**generator.model_dump(exclude_defaults=True), "kind": generator.kind, "width": 0.25}
 
 
 # name: model, condition, size (height, width) of training
@@ -73,6 +74,17 @@ CASES: dict[str, tuple[dict[str, Any], dict[str, Any], tuple[int, int]]] = {
             "discriminators": {"num_temporal_scales": 0},
         },
         MAPS,
+        (32, 48),
+    ),
+    "vid2vid, unet": (
+        {
+            "kind": "vid2vid",
+            "generator": {"kind": "unet", "channels": (8, 8, 16), "foreground_labels": (1,), "feature_networks": ()},
+            "num_input_frames": 2,
+            "first_frame": "zeros",
+            "discriminators": {"patch": False, "num_temporal_scales": 0},
+        },
+        LABELS,
         (32, 48),
     ),
     "vid2vid, compact, with real frames to begin from": (

@@ -57,13 +57,10 @@ LONG = tuple(
 )
 NEED_DOWNLOADS = re.compile(r"^vidgen label .*--(street|click)")
 SHORT_STAGE = "{epochs: 1, decay_epochs: 0, clip_frames: 2}"
-SHORT_RUN = (
-    f"--set 'model.schedules=[{SHORT_STAGE}, {SHORT_STAGE}]' train.steps_per_epoch=1 train.batch_size=1 train.micro_batch_size=1"
-)
+SHORT_RUN = f"--set 'model.schedules=[{SHORT_STAGE}]' train.steps_per_epoch=1 train.batch_size=1 train.micro_batch_size=1"
 SUBSTITUTIONS = (
     (r"--pairs \d+", "--pairs 2 --size 128x64 --seconds 0.6 --fps 10"),
     (r"^(vidgen train (data/drives|my_drive) .*?)( --time-limit \S+)?$", rf"\1 {SHORT_RUN}"),
-    (r"(--init street-hd .*)\[(\{.*?\}), \{.*?\}\]", r"\1[\2]"),  # it has one scale
     (r"=0:70 (.*)=70:80", r"=0:7 \1=7:9 data.width=128 data.height=64"),
     (r"--resume --steps \d+", "--resume --steps 3"),
     (r"--time-limit \d+[hm]", "--time-limit 2s"),

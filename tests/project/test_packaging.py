@@ -166,7 +166,7 @@ def test_the_wheel_holds_both_packages_with_their_data_and_nothing_else(tmp_path
     line = [sys.executable, "-m", "vidgen", "config", "list", "--json"]
     environment = {**os.environ, "PYTHONPATH": str(tmp_path / "installed")}
     listed = subprocess.run(line, cwd=tmp_path, env=environment, capture_output=True, check=True, timeout=300).stdout
-    assert {f"configs/{name}.yaml" for name in json.loads(listed)} == set(configs)
+    assert {f"configs/{name}.yaml" for name in json.loads(listed)} == {name for name in configs if "/earlier/" not in name}
 
 
 def test_every_line_that_installs_an_extra_names_our_own_package() -> None:

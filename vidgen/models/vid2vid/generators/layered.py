@@ -10,9 +10,7 @@ has learned from exact motion, and one short stage adapts them to the clip.
 import math
 from collections.abc import Mapping
 from dataclasses import replace
-from pathlib import Path
 
-import safetensors.torch
 import torch
 from torch import Tensor
 from torch.nn import functional as F
@@ -25,9 +23,10 @@ from vidgen.models.networks.warps import warp_bicubic
 from vidgen.models.translators.base import Networks
 from vidgen.models.vid2vid.blocks.contrast import lost_detail
 from vidgen.models.vid2vid.blocks.occlusion import OcclusionMask, mask_loss
-from vidgen.models.vid2vid.blocks.outline_flow import OutlineFlow, flow_error, moves_by_itself
+from vidgen.models.vid2vid.blocks.outline_flow import OutlineFlow, included_weights
 from vidgen.models.vid2vid.explanation import explain_frame
 from vidgen.models.vid2vid.losses import warp_errors
+from vidgen.models.vid2vid.losses.flow import motion_losses
 from vidgen.models.vid2vid.recurrence import Carry, Drawing, FrameInputs
 from vidgen.models.vid2vid.settings import Config
 from vidgen.models.vid2vid.settings.layered import LayeredSettings
@@ -35,10 +34,8 @@ from vidgen.models.vid2vid.stages import scheduled_stages
 from vidgen.models.vid2vid.windows import WindowModel
 from vidgen.types import Batch, Condition, Losses, OptimizerSettings, Output, Phase, Stage, Step
 
-_MOTION_WEIGHTS = Path(__file__).parents[1] / "blocks" / "motion.safetensors"
 _MOTION_OPTIMIZER = OptimizerSettings(betas=(0.9, 0.99), module_scales=(25.0, 0.5, 0.03), muon_smallest_side=16, muon_momentum=0.9)
 """The roles of the classes start from zero, and have far to go. At the rate of the flow, the mask would forget occlusions."""
-_FOREGROUND_WEIGHT = 0.5
 _REFRESH_FRAMES = 8
 _NOISE_STEP = (23, 37)
 _MOVING_PIXELS = 1.0
@@ -119,8 +116,7 @@ class LayeredModel(WindowModel):
             return weights
         for name in given.keys() & {"generator.0.start.weight", "generator.0.tail.read.weight"} & own.keys():
             weights[name] = given[name][:, : own[name].shape[1]]
-        included = safetensors.torch.load(_MOTION_WEIGHTS.read_bytes())
-        motion = self.network.flow.state_dict(prefix="flow.") | included
+        motion = self.network.flow.state_dict(prefix="flow.") | included_weights()
         return weights | {f"generator.0.{name}": value for name, value in motion.items()}
 
     @classmethod
@@ -163,19 +159,11 @@ class LayeredModel(WindowModel):
     def generator_losses(self, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
         if output.flow is None:
             return self.objective.frame_losses(step, batch, output, networks)
-        assert batch.flow is not None
-        assert batch.confidence is not None
         weights, flow = self.config.losses, fold_time(output.flow)
-        reference, confidence = (fold_time(values[:, batch.start : batch.stop]) for values in (batch.flow, batch.confidence))
         frames = fold_time(output.extras["previous blend"]), fold_time(output.extras["blend"])
         real = fold_time(batch.previous_target), fold_time(batch.window_target)
-        is_moving = moves_by_itself(reference, fold_time(output.extras["camera"]).detach())
-        foreground = F.binary_cross_entropy_with_logits(fold_time(output.extras["foreground"]), is_moving, confidence)
-        return {
-            "flow": weights.flow_weight * (confidence * flow_error(flow, reference)).mean(),
-            "foreground": weights.flow_weight * _FOREGROUND_WEIGHT * foreground,
-            "mask": weights.warp_weight * mask_loss(frames, real, flow),
-        } | self.temporal_losses(step, batch, output, networks)
+        losses = motion_losses(batch, output, weights.flow_weight) | {"mask": weights.warp_weight * mask_loss(frames, real, flow)}
+        return losses | self.temporal_losses(step, batch, output, networks)
 
 
 class LayeredGenerator(CompactLayers):

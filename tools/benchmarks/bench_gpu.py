@@ -1,4 +1,4 @@
-"""Check on a real GPU that training keeps it busy, and that commands give the CPU's results. It takes about three minutes.
+"""Check on a real GPU that training keeps it busy, and that commands give the CPU's results.
 
     python tools/benchmarks/bench_gpu.py WORK --clip DATA/camvid --table camvid
 
@@ -120,7 +120,7 @@ def main() -> None:
     parser.add_argument("work", type=Path)
     parser.add_argument("--clip", type=Path, required=True)
     parser.add_argument("--table", required=True, help="the name of its label table")
-    parser.add_argument("--models", nargs="*", default=["street-photos", "street-hd"], help="to translate with")
+    parser.add_argument("--models", nargs="*", default=["street-hd"], help="to translate with, such as a run of unet")
     parser.add_argument("--set", action="append", default=[], help="a change to the recipe of unet")
     parser.add_argument("--no-training", action="store_true")
     options = parser.parse_args()

@@ -2,17 +2,17 @@
 
     python tools/building/street_photos.py SOURCES -o data/street-photos
 
-SOURCES holds these public data sets. docs/credits.md says where each is published. Only the first group is learned from:
+SOURCES holds these public data sets. The generator learns only from the first group, and its weights take their terms:
 
-    mapillary/     photos named by their ids, in folders that are named after their cities
-    berlin/        Mapillary's photos of Berlin, in any folders
-    pandaset/      a folder of frames for each of PandaSet's cameras
-    jaad/          JAAD's clips
-    drive.ai/      the stills of the Drive.ai Sample Dataset
+    mapillary/     photos named by their ids, in folders nyc, tokyo and istanbul (Mapillary's contributors, CC BY-SA 4.0)
+    berlin/        Mapillary's photos of Berlin, in any folders (the same)
+    pandaset/      a folder of frames for each camera (Scale AI and Hesai, CC BY 4.0 with further terms)
+    jaad/          clips (Rasouli, Kotseruba and Tsotsos, CC BY 4.0)
+    drive.ai/      the stills of the Drive.ai Sample Dataset (CC BY 4.0)
 
-    cityscapes/, kitti/, camvid/, comma10k/    as downloaded; they teach the segmenter that labels the first group
+    cityscapes/, kitti/, camvid/, comma10k/    as downloaded; they teach the segmenter, so the first group is model-labelled
 
-Collecting takes ten CPU minutes. Labeling takes two minutes on a GPU, and most of a day without one. The same command resumes.
+Collecting takes four CPU minutes, and labeling needs a GPU. The same command resumes.
 """
 
 import argparse
@@ -51,7 +51,7 @@ _TESTED_ON = ("aachen", "stuttgart", "0016E5")
 """The benchmarks draw these places, so not even the segmenter sees them."""
 _OF_CITYSCAPES = {"ego vehicle": "ego vehicle", "static": "unlabeled", "dynamic": "unlabeled", "parking": "road"}
 _OF_CITYSCAPES |= {"guard rail": "fence", "bridge": "building", "tunnel": "building"}
-_OF_CAMVID = {"building": "any building", "pavement": "sidewalk", "tree": "any plant", "sign": "anything", "car": "any vehicle"}
+_OF_CAMVID = {"building": "any building", "pavement": "sidewalk", "tree": "any plant", "sign": "any sign", "car": "any vehicle"}
 _OF_CAMVID |= {"pedestrian": "person", "cyclist": "any cyclist"}
 _OF_COMMA = {0x402020: "road", 0xFF0000: "road", 0x808060: "undrivable", 0x00FF66: "movable", 0xCC00FF: "ego vehicle"}
 _IDS = {name: index for index, name in enumerate(ANNOTATIONS)}

@@ -68,8 +68,8 @@ def street_like(footage: Footage, *, model: Model | None = None) -> Model:
         >>> vidgen.street_like("drive.mp4").translate("labels.mkv").save("street.mp4")  # doctest: +SKIP
 
     Args:
-        model: the street model whose generator is used; by default the included one. `street-photos` takes only the color and
-            the amount of detail of each class, and nothing is kept.
+        model: the street model whose generator is used; by default the included one. A `unet` takes only the color and the
+            amount of detail of each class, and nothing is kept.
 
     Raises:
         InputError: some footage cannot be read, or none of it shows a street.

@@ -153,7 +153,7 @@ class Train(Compute):
         file = self._street_file
         if (file.parent / "checkpoints").exists() and file.name == LOOK:
             raise OutputError(f"{file.parent}: holds a training run", hint="choose another `out`")
-        model = looks.street_like(self.config, model=load_model(shipped()[STREET], self))
+        model = looks.street_like(self.config, model=looks.street_model(load_model(shipped()[STREET], self), "street"))
         looks.save_model(model, file, with_frames=self.with_frames)
         return {"model": str(file.parent if file.name == LOOK else file), "stills": len(model.library.file.photos)}
 

@@ -1,10 +1,12 @@
 """A GPU is tried before it is chosen."""
 
+from types import SimpleNamespace
+
 import pytest
 import torch
 
 from vidgen.errors import ConfigError
-from vidgen.models.runtime import Runtime, device_fault
+from vidgen.models.runtime import Runtime, bf16_is_fast, device_fault
 
 
 @pytest.fixture
@@ -37,3 +39,9 @@ def test_a_gpu_that_does_not_work_is_refused_if_it_is_named(virtual_mac):
 def test_a_device_may_round_but_not_compute_something_else(monkeypatch, factor, works):
     monkeypatch.setattr(torch.Tensor, "to", lambda tensor, _: factor * tensor)
     assert (device_fault.__wrapped__(torch.device("cpu")) is None) == works
+
+
+@pytest.mark.parametrize(("capabilities", "expected"), [((8, 7), False), ((7, 8), True), ((6, 9), True)])
+def test_bf16_is_decided_by_the_gpu_that_is_used(monkeypatch, capabilities, expected):
+    monkeypatch.setattr(torch.cuda, "get_device_properties", lambda device: SimpleNamespace(major=capabilities[device.index]))
+    assert bf16_is_fast(torch.device("cuda:1")) == expected

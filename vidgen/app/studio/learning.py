@@ -169,10 +169,9 @@ def _run_folder(project: Project, change: Change) -> Path:
         return project.folder / f"{_UNFINISHED}{hashlib.sha256(str(sides).encode()).hexdigest()[:12]}"
 
     sides = _sides(project, change)
-    folder = named([(side.relative_to(project.folder).as_posix(), _num_bytes(side)) for side in sides])
-    if (earlier := named([(side.name, version_of(side)) for side in sides])).exists() and not folder.exists():
-        durable.operations.replace(earlier, folder)
-    return folder
+    if (earlier := named([(side.name, version_of(side)) for side in sides])).exists():
+        return earlier
+    return named([(side.relative_to(project.folder).as_posix(), _num_bytes(side)) for side in sides])
 
 
 def _num_bytes(clip: Path) -> int:

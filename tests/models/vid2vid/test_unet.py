@@ -1,5 +1,7 @@
 """The generator unet: its recurrence, its looks, its enhancer, and what its losses ask for."""
 
+import weakref
+
 import pytest
 import torch
 from torch.nn import functional as F
@@ -137,3 +139,15 @@ def test_the_discriminators_learn_to_tell_generated_frames_and_their_flicker():
 def test_settings_that_it_would_ignore_are_refused(change):
     with pytest.raises(ValueError, match=r"generator\.kind: unet"):
         Config.model_validate({**PLAIN, "generator": {"kind": "unet"}, **change})
+
+
+def test_the_features_of_a_frame_are_freed_with_its_output_and_wait_for_no_collector():
+    config = _config(feature_networks=["vgg16"])
+    model, step = build(config), Step(stages(config, 1)[0])
+    window = _training_batch([[True, False, False]] * 2).windows(1)[0]
+    with torch.no_grad():
+        output, _ = model.rollout(window, step)
+        model.losses(model.generator_phase(step.stage), step, window, output, {"vgg16": Vgg16Features()})
+    comparison = weakref.ref(output.extras["comparison"])
+    del output
+    assert comparison() is None

@@ -1,6 +1,7 @@
 """The losses of the generator `unet`, and of its discriminators, for windows of one frame."""
 
 from collections.abc import Iterable
+from dataclasses import replace
 from functools import cached_property
 
 import torch
@@ -56,6 +57,7 @@ class Comparison:
 
     def __init__(self, critics: Critics, config: Config, batch: Batch, output: Output, networks: Networks, shrink: int) -> None:
         assert batch.condition.labels is not None
+        output = replace(output, extras=dict(output.extras))  # the given extras will hold this object, and a cycle would keep both
         self._critics, self._weights, self._batch, self._output, self._shrink = critics, config.losses, batch, output, shrink
         self._frame, self._real = output.frames[:, 0], batch.window_target[:, 0]
         self._shares = class_shares(batch.condition.labels[:, batch.start], config.num_labels)

@@ -40,12 +40,7 @@ class Vgg19Features(nn.Module):
         x = images
         if self.input_normalization == "imagenet":
             x = ((x + 1) / 2 - self.mean) / self.std
-        taps = []
-        for index, layer in enumerate(self.features):
-            x = layer(x)
-            if index in self._TAPS:
-                taps.append(x)
-        return taps
+        return _tapped(self.features, x, self._TAPS)
 
 
 class Vgg16Features(nn.Module):
@@ -61,12 +56,7 @@ class Vgg16Features(nn.Module):
 
     def forward(self, images: Tensor) -> list[Tensor]:
         """[N,3,H,W] in -1..1 -> three feature maps."""
-        x, taps = normalized((images + 1) / 2, IMAGENET_MEAN, IMAGENET_DEVIATION), []
-        for index, layer in enumerate(self.features):
-            x = layer(x)
-            if index in self._TAPS:
-                taps.append(x)
-        return taps
+        return _tapped(self.features, normalized((images + 1) / 2, IMAGENET_MEAN, IMAGENET_DEVIATION), self._TAPS)
 
 
 class Vgg19FirstDense(nn.Module):
@@ -99,6 +89,16 @@ class Vgg19FirstDense(nn.Module):
         x = ((images + 1) / 2 - self.mean) / self.std
         numbers: Tensor = self.classifier(self.features(x).flatten(1))
         return numbers
+
+
+def _tapped(layers: nn.Sequential, x: Tensor, indices: Sequence[int]) -> list[Tensor]:
+    """Run the layers, and return the results of those with some indices."""
+    taps = []
+    for index, layer in enumerate(layers):
+        x = layer(x)
+        if index in indices:
+            taps.append(x)
+    return taps
 
 
 def _convolutions(plan: Sequence[int | str], width_divisor: int) -> nn.Sequential:

@@ -58,7 +58,6 @@ class Prepared:
     Attributes:
         settings: those of the plan, with the numbers that the model takes from the data.
         translator: for a dry run, without values.
-        flow: the engine of the reference flow, if the model needs one.
         samples: the clips that samples show.
         doubts: what the check of the pairs found and did about it, a line each.
     """
@@ -69,7 +68,6 @@ class Prepared:
     table: LabelTable | None
     loaded: pretrained.Loaded
     translator: Translator[Any]
-    flow: Engine | None
     clips: Clips
     stages: tuple[Stage, ...]
     samples: Clips
@@ -152,7 +150,7 @@ def prepare(planned: Plan, folder: Folder, runtime: Runtime, *, dry_run: bool, r
     stages = run.stages(settings, clips)
     clips.check(stages, translator.num_primer_frames)
     samples = _sample_clips(settings, clips, translator, is_new=planned.is_new, dry_run=dry_run)
-    return Prepared(planned, settings, runtime, table, loaded, translator, flow, clips, stages, samples, doubts)
+    return Prepared(planned, settings, runtime, table, loaded, translator, clips, stages, samples, doubts)
 
 
 def build(settings: RunSettings, loaded: pretrained.Loaded, runtime: Runtime) -> Translator[Any]:

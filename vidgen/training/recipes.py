@@ -37,7 +37,7 @@ OF_STREET_CLIPS, OF_STREET_CLIPS_ON_GPUS = "vid2vid/street_clip", "vid2vid/stree
 _UNET_PIXELS, _UNET_SIDES, _UNET_CROP = 480 * 352, range(64, 1025, 32), {"width": 224, "height": 160}
 _ENHANCED_PIXELS, _ENHANCED_SIDES, _ENHANCER_ROWS = 1024 * 512, range(448, 1281, 64), 448
 _BYTES_PER_TRAINED_PIXEL = 11_000
-"""What a stream of vid2vid/street_clip_gpu takes on a GPU, with room for the frames and the weights."""
+"""An estimate of what a stream of vid2vid/street_clip_gpu takes on a GPU, with room for the frames and the weights."""
 _BATCH_SIZES, _LEAST_ENHANCED_BATCH = (16, 8, 4, 2, 1), 4
 _MOST_STREAMED_PIXELS = 6000 * 512 * 256
 _FRAMES_PER_SCHEDULE = 500
@@ -63,7 +63,7 @@ _TWO_SCALE_STEP = 32
 """The sides of a compact generator with two scales are multiples of this."""
 _WHY_ANOTHER_MODEL = "the recipe made for such data is not used, since the initial model or the settings belong to another one"
 _MOTION_OF_STREETS = "its videos get their motion from the geometry of their label maps"
-_KNOWS_STREETS = "it starts from weights that know real streets, and its model holds no real frame"
+_WHY_UNET = "the recipe is that of the initial model, and its model holds no real frame"
 _WILDCARD = re.compile(r"[._ -]*(%0?\d*d\b|\*)[._ -]*")
 _ROUNDING = 0.05
 """Change of the aspect that comes from rounding the sides."""
@@ -459,7 +459,7 @@ def _for_unet(found: Survey, initial: ModelConfig | None, gpu_bytes: int | None)
         values["data.max_kept_frames"] = None
     if gpu_bytes is None:
         values |= {f"data.crop_{name}": min(_UNET_CROP[name], side) for name, side in (("width", width), ("height", height))}
-        return _recipe(found, OF_STREET_CLIPS, _values_of_frames(found, width, height) | values, _described(found), _KNOWS_STREETS)
+        return _recipe(found, OF_STREET_CLIPS, _values_of_frames(found, width, height) | values, _described(found), _WHY_UNET)
 
     most_pixels = gpu_bytes // _BYTES_PER_TRAINED_PIXEL
     if size[0] >= _ENHANCER_ROWS and most_pixels >= _LEAST_ENHANCED_BATCH * _ENHANCED_PIXELS:
@@ -471,7 +471,7 @@ def _for_unet(found: Survey, initial: ModelConfig | None, gpu_bytes: int | None)
     values |= {"train.batch_size": count, "train.micro_batch_size": count}
     values["train.steps_per_epoch"] = max(1, round(math.sqrt(num_frames / _FRAMES_PER_SCHEDULE)))
     values, fit = _values_of_frames(found, width, height) | values, f"{count} clips at once fit into {gpu_bytes / 1e9:.0f} GB"
-    return _recipe(found, OF_STREET_CLIPS_ON_GPUS, values, _described(found), _KNOWS_STREETS, fit)
+    return _recipe(found, OF_STREET_CLIPS_ON_GPUS, values, _described(found), _WHY_UNET, fit)
 
 
 def _for_rendered_clips(found: Survey, configuration: str) -> Recipe:

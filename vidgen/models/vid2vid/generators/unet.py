@@ -6,7 +6,7 @@
     frame                        = mask * (foreground over background) + (1 - mask) * warped
 
 The flow learns first, from the reference flow of whole clips. The U-Net then learns from crops, in which no camera's motion shows,
-so it follows a reference flow that is made as inexact as the learned one. Its past is always what it has drawn itself.
+so it follows a reference flow that is made as inexact as the learned one. Its past is nearly always what it has drawn.
 """
 
 from collections.abc import Iterable, Mapping, Sequence

@@ -66,7 +66,6 @@ from vidgen.media.maps import are_label_maps
 from vidgen.models.networks.feature_distance import unit_features
 from vidgen.models.networks.feature_maps import LITE0
 from vidgen.models.weights import hub
-from vidgen.models.weights.devices import current_device
 from vidgen.models.weights.lite0 import MissingLite0Error
 from vidgen.system import durable, progress
 
@@ -364,7 +363,7 @@ class _Evaluator:
             chosen=chosen,
             only_set=only_set,
             strides=_checked_strides((1,) if options.fast else options.strides),
-            engine=Engine.create(options.flow, options.flow_weights, fast=options.fast, device=str(current_device())),
+            engine=Engine.create(options.flow, options.flow_weights, fast=options.fast),
             flow_from=_choose_reference(options.flow_from, available),
             networks=networks,
             weights_used=weights_used,

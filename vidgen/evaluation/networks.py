@@ -103,7 +103,8 @@ def load_networks(names: Iterable[str], files: Mapping[str, WeightsFile]) -> tup
         MissingExtraError: the small files that torchmetrics includes are not among `files`, and it is not installed.
     """
     names = tuple(names)
-    return kept((names, *files.items(), str(current_device())), partial(_load_networks, names, files))
+    device = current_device() if names else None  # a GPU takes seconds to start
+    return kept((names, *files.items(), device), partial(_load_networks, names, files))
 
 
 def _load_networks(names: Iterable[str], files: Mapping[str, WeightsFile]) -> tuple[MetricNetworks, dict[str, WeightsUsed]]:

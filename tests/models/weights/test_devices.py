@@ -8,11 +8,15 @@ import torch
 from safetensors.torch import save_file
 from skimage import data
 
+from flow.engines import Learned
+from flow.files import read_flow
 from tests import simulated_gpu, tiny_networks
 from vidgen.app import cli
+from vidgen.evaluation import Report
 from vidgen.evaluation.networks import WeightsFile, load_networks
 from vidgen.media.images import read_image, write_png
 from vidgen.models.runtime import choose_device
+from vidgen.models.weights import devices
 from vidgen.models.weights.devices import on_device
 
 
@@ -70,10 +74,54 @@ def test_a_command_gives_the_frames_of_the_cpu(real_weights, device, used, line)
 
 
 @pytest.mark.gpu
-def test_evaluation_runs_its_networks_on_the_device(real_weights, device, used):
-    line = "--debug evaluate clip --target clip --identity --flow learned --no-cache --device"
-    assert cli.main([*line.split(), device]) == 0
-    assert used == {device}
+def test_evaluation_gives_the_scores_of_the_cpu(real_weights, device, used, capsys):
+    for index in range(12):
+        write_png(Path(f"clip/{index}.png"), np.roll(data.astronaut()[::4, ::4], index, axis=1))
+        write_png(Path(f"result/{index}.png"), np.roll(data.astronaut()[1::4, ::4], index + index % 2, axis=1))
+    line = "--debug evaluate result --target clip --identity --flow learned --strides 1 --no-cache --json --device"
+    scores = []
+    for name in (device, "cpu"):
+        used.clear()
+        assert cli.main([*line.split(), name]) == 0
+        assert used == {name}
+        report = Report.model_validate_json(capsys.readouterr().out)
+        scores.append({key: each.value for key, each in report.all_scores().items() if each.value is not None})
+    assert scores[1]["consistency"] > 0
+    assert scores[0] == pytest.approx(scores[1], rel=2e-3, abs=1e-4)
+
+
+@pytest.mark.gpu
+@pytest.mark.parametrize(("engine", "is_network"), [("learned", True), ("dis", False)])
+def test_flow_is_that_of_the_cpu(device, used, engine, is_network):
+    flows = []
+    for name in (device, "cpu"):
+        used.clear()
+        assert cli.main(["--debug", "flow", "clip", "--engine", engine, "--device", name, "-o", f"{name}/"]) == 0
+        assert used == ({name} if is_network else set())
+        flows.append(read_flow(min(Path(name).glob("*.flo")))[0])
+    torch.testing.assert_close(*flows, atol=1e-3, rtol=0)
+
+
+@pytest.mark.parametrize("line", ["evaluate clip --target clip --no-cache --flow", "flow clip -o flow/ --engine"])
+def test_networks_measure_without_tf32_and_a_full_gpu_is_named(line, monkeypatch, capsys):
+    def fail(*_):
+        assert torch.backends.cudnn.conv.fp32_precision == torch.backends.cuda.matmul.fp32_precision == "ieee"
+        raise torch.OutOfMemoryError("CUDA out of memory")
+
+    monkeypatch.setattr(Learned, "__call__", fail)
+    assert cli.main([*line.split(), "learned"]) == 1
+    assert "--device cpu" in capsys.readouterr().err
+    assert torch.backends.cudnn.allow_tf32
+
+
+@pytest.mark.parametrize(
+    "line", ["evaluate clip --no-consistency", "flow clip -o flow/", "flow clip/0.png clip/1.png --engine learned -o flow.flo"]
+)
+def test_a_gpu_is_not_started_for_work_that_is_faster_without_it(line, monkeypatch):
+    asked = []
+    monkeypatch.setattr(devices, "_resolve", lambda name: asked.append(name) or torch.device("cpu"))
+    assert cli.main(line.split()) == 0
+    assert "auto" not in asked
 
 
 @pytest.mark.gpu

@@ -21,7 +21,7 @@ from vidgen.evaluation.catalog import list_metrics, named_metrics
 from vidgen.evaluation.keeping import keeping
 from vidgen.evaluation.map_scores.options import MapOptions, asks_for_pictures
 from vidgen.evaluation.protocols import ProtocolName
-from vidgen.models.weights.devices import on_device
+from vidgen.models.weights.devices import measuring_on
 from vidgen.models.weights.hub import OfflineError
 from vidgen.system import durable
 from vidgen.system.platforms import quoted
@@ -178,7 +178,7 @@ class Evaluate(MapInputs, KindTask):
     """Exit with code 4 if the condition holds, such as 'steadiness<80'; repeatable."""
     strict: bool = False
     """Exit with code 3 if a metric has no value."""
-    device: Device = "cpu"
+    device: Device = "auto"
     threads: Threads = None
     list_metrics: Annotated[bool, Option(several="never")] = False
     """List all metrics and exit."""
@@ -276,7 +276,7 @@ class Evaluate(MapInputs, KindTask):
         self._check_files_exist()
         if self.paper is not None and not self._compares_models():
             raise ConfigError("`paper`: needs two or more folders of videos or of scores, one for each model, and no `out`")
-        with on_device(self.device):
+        with measuring_on(self.device):
             try:
                 return self.for_inputs()._evaluate()  # a batch may mix pictures and label maps
             except OfflineError as error:

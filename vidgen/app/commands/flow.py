@@ -11,8 +11,9 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal
 from pydantic import Field
 
 from vidgen.errors import ConfigError, InputError, printable
+from vidgen.models.weights.devices import current_device, measuring_on
 from vidgen.system import durable, progress
-from vidgen.system.tasks import Argument, Backend, Count, Option, Overwrite, Source, Task, Unused
+from vidgen.system.tasks import Argument, Backend, Count, Device, Option, Overwrite, Source, Task, Unused
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -60,13 +61,16 @@ class Estimate(EngineTask):
     max_flow: Annotated[float, Field(gt=0)] | None = None
     """Flow magnitude in pixels with full saturation."""
     backend: Backend = "torch"
+    device: Device = "auto"
     overwrite: Overwrite = False
 
     def unused(self) -> Unused:
-        """Also the scale of colors, if none are written."""
+        """Also the scale of colors, if none are written, and a device without a network."""
         yield from super().unused()
         if self.written_kind != "picture":
             yield "unless flow is written as colors", ("max_flow",)
+        if not self.engine.startswith(("learned", "raft")) or self.backend not in ("auto", "torch"):
+            yield "unless torch runs the `engine` learned or RAFT", ("device",)
 
     def check(self) -> None:
         """Check that there is an output and that the engine supports it."""
@@ -109,19 +113,27 @@ class Estimate(EngineTask):
             output, occlusion, kind, engine, backend (for the engine learned, and the reason for its choice), num_fields,
             max_flow (None for numbers), occluded_share (None without occlusion).
         """
+        is_quick = self.engine == "learned" and self.second is not None  # done before a GPU has started
+        is_for_cpu = self.backend not in ("auto", "torch") or (is_quick and self.device == "auto")
+        with measuring_on("cpu" if is_for_cpu else self.device):
+            return self._estimate(claim)
+
+    def _estimate(self, claim: durable.Claim) -> dict[str, Any]:
         import numpy as np
 
         from flow.engines import Learned, create_engine
         from flow.files import write_flow
+        from vidgen.evaluation.metrics.motion import offloaded
         from vidgen.inference.flow import learned_network
         from vidgen.inference.flow_fields import clip_scale, estimated, image_pair, video_pairs, write_folder, write_images
         from vidgen.media.frames import open_sink, open_source
 
-        network = learned_network(self.backend, self.engine_weights) if self.engine == "learned" else None
+        may_export = self.engine == "learned" and current_device().type == "cpu"
+        network = learned_network(self.backend, self.engine_weights) if may_export else None
         if network is not None:
             compute: Engine = Learned(self.engine_weights, self.sha256, network=network)
         else:
-            compute = create_engine(self.engine, path=self.engine_weights, sha256=self.sha256)
+            compute = offloaded(create_engine(self.engine, path=self.engine_weights, sha256=self.sha256))
         source, kind, max_flow = open_source(self.first), self.written_kind, self.max_flow
         if self.second is None:
             pairs = video_pairs(source, self.into or "previous")

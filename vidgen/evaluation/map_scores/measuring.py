@@ -32,7 +32,6 @@ from vidgen.media import paths
 from vidgen.media.labels import IGNORED
 from vidgen.media.maps import LabelMaps, list_maps
 from vidgen.media.partners import describe_size
-from vidgen.models.weights.devices import current_device
 from vidgen.system import progress
 
 _METERS: dict[str, type[MapMeter]] = {"labels": LabelMeter, "depth": DepthMeter, "matte": MatteMeter}
@@ -118,7 +117,7 @@ def _create_engine(options: MapOptions) -> Engine | None:
     """Return the engine that estimates the flow; None if files have it, or there is no footage."""
     if options.source is None or options.flow_files is not None:
         return None
-    return Engine.create(options.flow, options.flow_weights, fast=options.fast, device=str(current_device()))
+    return Engine.create(options.flow, options.flow_weights, fast=options.fast)
 
 
 def evaluate_maps(maps: Any, *, compare: Mapping[str, Any] | None = None, **options: Any) -> Report:

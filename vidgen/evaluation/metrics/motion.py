@@ -15,6 +15,7 @@ from torch.utils.weak import WeakIdKeyDictionary
 from flow.engines import Dis, Learned, Raft, create_engine, describe
 from vidgen.errors import ConfigError, OutputError
 from vidgen.evaluation.metrics import temporal
+from vidgen.models.weights.devices import current_device
 from vidgen.system import durable
 
 log = logging.getLogger(__name__)
@@ -40,8 +41,8 @@ class Engine:
     estimate: temporal.FlowEstimator
 
     @staticmethod
-    def create(name: str, weights: Path | None, *, fast: bool, device: str = "cpu") -> Engine:
-        """The engine `name` of `flow.engines`, or OpenCV's medium preset if `fast`. A network computes on `device`.
+    def create(name: str, weights: Path | None, *, fast: bool) -> Engine:
+        """The engine `name` of `flow.engines`, or OpenCV's medium preset if `fast`.
 
         Raises:
             ConfigError: it cannot be used for measuring.
@@ -53,9 +54,15 @@ class Engine:
             )
         if fast and name == "dis":
             return Engine("dis (medium preset)", _rounded(Dis(finest_scale=None, num_variational_iterations=None)))
-        engine = create_engine(name, path=weights)
-        device = device if isinstance(engine, Learned | Raft) else "cpu"
-        return Engine(describe(name, weights), _rounded(lambda first, second: engine(first.to(device), second.to(device)).cpu()))
+        return Engine(describe(name, weights), _rounded(offloaded(create_engine(name, path=weights))))
+
+
+def offloaded(engine: temporal.FlowEstimator) -> temporal.FlowEstimator:
+    """Let an engine that is a network compute on the `current_device`. It still takes and returns tensors on the CPU."""
+    if not isinstance(engine, Learned | Raft):
+        return engine
+    device = current_device()
+    return lambda first, second: engine(first.to(device), second.to(device)).cpu()
 
 
 def _rounded(estimate: temporal.FlowEstimator) -> temporal.FlowEstimator:

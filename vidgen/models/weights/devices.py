@@ -12,6 +12,8 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING
 
+from vidgen.errors import VidgenError
+
 if TYPE_CHECKING:
     import torch
 
@@ -33,6 +35,22 @@ def on_device(name: str) -> Iterator[None]:
         yield
     finally:
         _name.reset(token)
+
+
+@contextmanager
+def measuring_on(name: str) -> Iterator[None]:
+    """Like `on_device`, for results that must be those of the CPU. By default, CUDA rounds a convolution's inputs to 10 bits.
+
+    Raises:
+        VidgenError: the GPU is full.
+    """
+    import torch
+
+    try:
+        with on_device(name), torch.backends.flags(fp32_precision="ieee"):
+            yield
+    except torch.OutOfMemoryError as error:
+        raise VidgenError("out of memory on the GPU", hint="use `device` cpu, which gives the same result") from error
 
 
 def current_device() -> torch.device:

@@ -13,6 +13,7 @@ from tests.map_formats import read_exr, read_video, write_exr, write_video
 from tests.maps import BOX, depth_of, panning, write_frames
 from vidgen.errors import InputError
 from vidgen.media import paths
+from vidgen.media.depth import encode_kitti, is_own_kitti
 from vidgen.media.frames import open_source
 from vidgen.media.map_writing import output_places, write_maps
 from vidgen.media.maps import list_maps, open_maps
@@ -145,6 +146,35 @@ def test_the_arrays_of_an_archive_are_told_apart_and_kept():
         assert (result["note"], result["poses"].shape) == ("left", (2, 4, 4))
         assert np.array_equal(result["depths"], 2 * DEPTH)
         assert np.array_equal(result["masks"], ALPHA)
+
+
+@pytest.mark.parametrize("count", [3, 4, 6])
+def test_the_other_arrays_of_a_cut_archive_are_cut_alike(count):
+    depth, numbers = np.stack([DEPTH[0] + index for index in range(count)]), np.arange(count)
+    by_frame = {"poses": numbers[:, None, None] * np.eye(4), "names": numbers.astype(str), "times": numbers.astype(">f8")}
+    whole = {"intrinsics": np.eye(3), "origin": np.eye(4), "fps": 25, "settings": np.array(["large", None])}
+    flow, batch = np.random.default_rng(0).random((count - 1, 5, 7, 2)), np.asfortranarray(by_frame["poses"][None])
+    np.savez("all.npz", depths=depth, flow=flow, batch=batch, **by_frame, **whole)
+    rewritten("all.npz[depths][1:3]", "depth", depth[1:3], "out.npz")
+    expected = {name: each[1:3] for name, each in by_frame.items()} | whole
+    with np.load("out.npz", allow_pickle=True) as result:
+        np.testing.assert_equal(dict(result), expected | {"depths": depth[1:3], "flow": flow[1:2], "batch": batch[:, 1:3]})
+
+
+def test_a_format_that_lacks_the_other_arrays_or_channels_says_so(caplog):
+    np.savez("all.npz", depths=DEPTH, poses=np.ones((2, 4, 4)))
+    shot(lambda index: {"Z": DEPTH[index], "A": ALPHA[index]})
+    for where, out in (("all.npz", "a.npz"), ("all.npz", "b.npy"), ("shot", "c/"), ("shot", "d.npy")):
+        rewritten(where, "depth", DEPTH, out)
+    assert caplog.messages == ["b.npy: leaves out the source's poses", "d.npy: leaves out the source's A"]
+
+
+def test_depth_in_png_still_states_its_unit():
+    Path("depth").mkdir()
+    for index, meters in enumerate(DEPTH):
+        Path(f"depth/{index}.png").write_bytes(encode_kitti(meters))
+    rewritten("depth", "depth", 200 * DEPTH, "out/")
+    assert is_own_kitti(Path("out/1.png"))
 
 
 def test_a_cutout_in_a_video_keeps_its_alpha_and_its_colors():

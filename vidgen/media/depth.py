@@ -4,6 +4,7 @@ Most files give only numbers. Which end of them is near is told from the sky and
 """
 
 from collections.abc import Sequence
+from contextlib import suppress
 from fractions import Fraction
 from pathlib import Path
 
@@ -36,50 +37,42 @@ _MIN_SHARE = 0.01
 _MAX_SKY_SPREAD = 0.1
 """Of the spread of the whole map."""
 _STEPS_PER_METER = 256
-_UNIT_CHUNK = b"tEXtComment\0depth in meters times 256, written by vidgen"
-_DISPARITY_CHUNK = b"tEXtComment\0disparity: near is bright, written by vidgen"
-_PNG_HEADER_BYTES = 33
+_KITTI_COMMENT = "depth in meters times 256, written by vidgen"
+_DISPARITY_COMMENT = "disparity: near is bright, written by vidgen"
 _OWN_COCO = b'{"info": {"description": "A generated street"'
 
 
 def encode_kitti(depth_m: np.ndarray) -> bytes:
     """Return depth [H,W] as a PNG of KITTI that states its unit. It has 0 where the depth is 256 meters or more."""
     steps = np.rint(_STEPS_PER_METER * depth_m)
-    return _png_with(_UNIT_CHUNK, np.where((steps > 0) & (steps < 2**16), steps, 0).astype(np.uint16))
+    return images.encode_png(np.where((steps > 0) & (steps < 2**16), steps, 0).astype(np.uint16), fast=True, comment=_KITTI_COMMENT)
 
 
 def encode_disparity(disparity: np.ndarray) -> bytes:
     """Return disparity [H,W] in 0..1 as a gray PNG that states that near is bright."""
-    return _png_with(_DISPARITY_CHUNK, np.rint(255 * disparity.clip(0, 1)).astype(np.uint8))
+    return images.encode_png(to_uint8(255 * disparity), fast=True, comment=_DISPARITY_COMMENT)
 
 
 def is_own_disparity(file: Path) -> bool:
     """Tell whether a file states that near is bright, so that nothing about it needs to be guessed."""
-    return _DISPARITY_CHUNK in _beginning(file)
-
-
-def _png_with(chunk: bytes, pixels: np.ndarray) -> bytes:
-    content = cv2.imencode(".png", pixels)[1].tobytes()
-    return content[:_PNG_HEADER_BYTES] + images.png_chunk(chunk) + content[_PNG_HEADER_BYTES:]
+    return images.read_comment(file) == _DISPARITY_COMMENT
 
 
 def is_own_kitti(file: Path) -> bool:
     """Tell whether vidgen wrote a depth map. Those of earlier releases do not say so, but the folder of their annotations does."""
-    if _UNIT_CHUNK in _beginning(file):
+    if images.read_comment(file) == _KITTI_COMMENT:
         return True
     folder = file.resolve().parent
-    if folder.name != "depth" or file.suffix != ".png" or not _beginning(folder.parent / "coco.json").startswith(_OWN_COCO):
+    if folder.name != "depth" or file.suffix != ".png" or not _is_own_coco(folder.parent / "coco.json"):
         return False
     written = durable.read_manifest(durable.Output(folder.parent, "folder").manifest)
     return not written or durable.fingerprint(file) in written.values()
 
 
-def _beginning(file: Path) -> bytes:
-    try:
-        with file.open("rb") as opened:
-            return opened.read(2 * _PNG_HEADER_BYTES + len(_UNIT_CHUNK))
-    except OSError:
-        return b""
+def _is_own_coco(file: Path) -> bool:
+    with suppress(OSError), file.open("rb") as opened:
+        return opened.read(len(_OWN_COCO)) == _OWN_COCO
+    return False
 
 
 def read_map(source: Path | np.ndarray) -> np.ndarray:

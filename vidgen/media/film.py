@@ -32,6 +32,8 @@ SUFFIXES = (EXR, DPX, *TIFF, ".ppm")
 _READERS = ("openexr", "dpx", "tiff", "pnm", "png")
 _COLOR_LAYERS = ("combined", "beauty", "rgba", "rgb", "color", "image", "finalimage")
 """What renderers call the finished picture."""
+_DATA_CHANNELS = ("X", "Z")
+"""Of the passes that Blender renders in one channel, such as mist and roughness."""
 _LONG_NAMES = re.compile(r"\b(RED|GREEN|BLUE|ALPHA)$")
 """Nuke's for the channels of a layer."""
 _ACES = {"lin_ap0_scene": (0.7347, 0.2653, 0, 1, 0.0001, -0.077), "lin_ap1_scene": (0.713, 0.293, 0.165, 0.83, 0.128, 0.044)}
@@ -125,12 +127,19 @@ class Inheritance:
         has_layers: take the further channels and parts.
         window: that of the frames, if they were read with their overscan.
         layer: the maps that the frames replace, with their stored numbers; None for pictures.
+        first_in_stack: the index of the first of them in their NumPy array.
     """
 
     is_anonymized: bool = False
     has_layers: bool = False
     window: Window | None = None
     layer: Layer | None = None
+    first_in_stack: int = 0
+
+
+def is_same_type(file: Path, suffix: str) -> bool:
+    """Whether a result with this suffix has the format of a file."""
+    return file.suffix.lower() in (TIFF if suffix in TIFF else (suffix,))
 
 
 @cache
@@ -330,7 +339,9 @@ def _map_layer(path: Path, specs: Sequence[Any], layer: Layer) -> tuple[int, lis
     lone = {name: next(iter(places)) for name, (_, places) in layers.items() if len(places) == 1}
     names = [name for name in layers if layer.kind == "labels" or not suggests(name, "labels") or suggests(name, "matte")]
     if layer.kind == "matte":
-        fitting = [name for name in names if _is_picture(name) or suggests(name, "matte") or lone.get(name, "Z") != "Z"]
+        fitting = [
+            name for name in names if _is_picture(name) or suggests(name, "matte") or lone.get(name, "Z") not in _DATA_CHANNELS
+        ]
         fitting = [name for name in fitting or names if not suggests(name, "depth")]
     else:
         lone_z = [name for name in names if lone.get(name) == "Z" and layer.kind == "depth"]

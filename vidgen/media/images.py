@@ -238,6 +238,14 @@ def read_stored_size(path: Path) -> tuple[int, int]:
         return image.height, image.width
 
 
+def read_comment(path: Path) -> str | None:
+    """The comment of a PNG, in which a map may state its unit; None if it has none, or one that states a position."""
+    with suppress(InputError), _opened(path, several=True) as image:
+        if (comment := image.info.get("Comment")) and not states_position(comment):
+            return str(comment)
+    return None
+
+
 def is_turned(path: Path) -> bool:
     """Whether an image has an EXIF rotation that exchanges its height and width, as photos of phones held upright do."""
     try:
@@ -623,22 +631,30 @@ def _ramp(top: int) -> np.ndarray:
 
 
 def encode_png(
-    pixels: np.ndarray, *, fast: bool = False, color: Color = SRGB, exif: Image.Exif | None = None, aspect: Fraction = Fraction(1)
+    pixels: np.ndarray,
+    *,
+    fast: bool = False,
+    color: Color = SRGB,
+    exif: Image.Exif | None = None,
+    aspect: Fraction = Fraction(1),
+    comment: str | None = None,
 ) -> bytes:
     """PNG file content for uint8 or uint16 [H,W,3], [H,W,4] (RGBA) or [H,W], or native pixels of a color; exact."""
-    level = 1 if fast else 6
-    if pixels.ndim == 3 and (color.bits > 8 or pixels.dtype == np.uint16):  # Pillow writes 16 bits only in gray
-        levels = pixels if pixels.dtype == np.uint16 else np.rint(pixels * 257).clip(0, 65535).astype(np.uint16)
-        content = cv2.imencode(".png", levels[..., [2, 1, 0, 3][: pixels.shape[2]]], [cv2.IMWRITE_PNG_COMPRESSION, level])[
-            1
-        ].tobytes()
+    if pixels.ndim == 3 and color.bits > 8 and pixels.dtype != np.uint16:
+        pixels = np.rint(pixels * 257).clip(0, 65535).astype(np.uint16)
+    if fast or (pixels.ndim == 3 and pixels.dtype == np.uint16):  # Pillow writes 16 bits only in gray
+        levels = (
+            pixels if pixels.ndim == 2 else cv2.cvtColor(pixels, cv2.COLOR_RGB2BGR if pixels.shape[2] == 3 else cv2.COLOR_RGBA2BGRA)
+        )
+        content = cv2.imencode(".png", levels, [] if fast else [cv2.IMWRITE_PNG_COMPRESSION, 6])[1].tobytes()
     else:
-        buffer = io.BytesIO()
-        Image.fromarray(np.ascontiguousarray(pixels)).save(buffer, "PNG", compress_level=level)
+        Image.fromarray(np.ascontiguousarray(pixels)).save(buffer := io.BytesIO(), "PNG")
         content = buffer.getvalue()
     chunks = b"" if color.is_srgb else b"".join(map(png_chunk, _color_chunks(color)))
     if aspect != 1:  # see `read_pixel_aspect`
         chunks += png_chunk(b"pHYs" + struct.pack(">IIx", aspect.numerator, aspect.denominator))
+    if comment:
+        chunks += png_chunk(b"tEXtComment\0" + comment.encode("latin-1", "replace"))
     if exif:
         chunks += png_chunk(b"eXIf" + exif.tobytes().removeprefix(b"Exif\0\0"))
     return content[:_PNG_HEADER_BYTES] + chunks + content[_PNG_HEADER_BYTES:]

@@ -1,11 +1,10 @@
 """Maps in NumPy's files, as programs save the predictions of a network."""
 
 import io
-import logging
 import math
 import zipfile
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Any
@@ -16,8 +15,6 @@ from vidgen.errors import InputError
 from vidgen.media import integrity, paths
 from vidgen.media.layers import Layer
 from vidgen.system import durable
-
-log = logging.getLogger(__name__)
 
 SUFFIXES = (".npy", ".npz")
 _MAX_UNPACKED_BYTES = 2 << 30
@@ -51,19 +48,18 @@ class Stored:
         paths.check_file(path)
         if path.suffix.lower() == ".npy":
             return Stored._of(path, None)
-        with _errors(path), zipfile.ZipFile(path) as archive:
-            entries = {entry.removesuffix(".npy"): entry for entry in archive.namelist()}
+        entries = {entry.removesuffix(".npy"): entry for entry in _entries(path)}
         fitting = list(entries)
         if len(fitting) > 1 and layer.name is None:
             fitting = [name for name, entry in entries.items() if _may_be_maps(path, entry)]
         return Stored._of(path, entries[layer.choose(path, list(entries), layer.likeliest(fitting) or fitting)])
 
     @staticmethod
-    def _of(path: Path, entry: str | None) -> Stored:
+    def _of(path: Path, entry: str | None, kinds: str = "buif") -> Stored:
         with _opened(path, entry) as file:
             is_first_version = np.lib.format.read_magic(file) == (1, 0)
             header = (np.lib.format.read_array_header_1_0 if is_first_version else np.lib.format.read_array_header_2_0)(file)
-            if header[2].kind not in "buif" or min(header[0], default=0) < 0:
+            if header[2].kind not in kinds or min(header[0], default=0) < 0:
                 raise ValueError(f"it holds {header[2]} {list(header[0])}")
             return Stored(path, entry, *header, file.tell())
 
@@ -71,6 +67,16 @@ class Stored:
     def squeezed(self) -> tuple[int, ...]:
         """The shape without axes of one entry."""
         return tuple(side for side in self.shape if side != 1)
+
+    @property
+    def others(self) -> list[str]:
+        """The further entries of its .npz."""
+        return [] if self.entry is None else [entry for entry in _entries(self.path) if entry != self.entry]
+
+    def with_sides(self, sides: Sequence[int]) -> tuple[int, ...]:
+        """Give another shape its axes of one entry, as in [T,1,H,W], if that has as many other axes."""
+        rest = iter(sides)
+        return tuple(1 if side == 1 else next(rest) for side in self.shape) if len(sides) == len(self.squeezed) else tuple(sides)
 
     def parts(self, shape: tuple[int, ...], indices: range) -> Iterator[np.ndarray]:
         """Divide the array into parts of a shape, and read some consecutive ones, or raise `InputError`."""
@@ -92,6 +98,11 @@ class Stored:
         if len(content := file.read(num_bytes)) < num_bytes:
             raise EOFError("it is cut short")
         return np.frombuffer(content, self.dtype).reshape(shape).astype(self.dtype.newbyteorder("="))
+
+
+def _entries(path: Path) -> list[str]:
+    with _errors(path), zipfile.ZipFile(path) as archive:
+        return archive.namelist()
 
 
 def _may_be_maps(path: Path, entry: str) -> bool:
@@ -158,45 +169,59 @@ class Stack:
 
 
 @contextmanager
-def writing(path: Path, suffix: str, count: int, layer: Layer, original: Path | None) -> Iterator[Callable[[np.ndarray], None]]:
-    """Give a function that adds each of `count` maps to a new .npy or .npz.
+def writing(path: Path, suffix: str, indices: range, layer: Layer, original: Path | None) -> Iterator[Callable[[np.ndarray], None]]:
+    """Give a function that adds a map to a new .npy or .npz, for each of some frames of its `original`.
 
-    If it gets as many numbers as its `original`, it has that one's shape, and an .npz has the other arrays too.
+    The result has that one's axes, and an .npz its other arrays. Those with an entry for each frame are cut as the maps are.
     """
-    like = Stored.at(original, layer) if original is not None and is_array(original) else None
-    name = like.entry if like is not None and like.entry else f"{layer.kind}.npy"
+    like = Stack.at(original, layer) if original is not None and is_array(original) else None
     with ExitStack() as opened:
         stream: Any = _Stream(opened.enter_context(durable.appending(path)))
-        archive = (
-            opened.enter_context(zipfile.ZipFile(stream, "w", zipfile.ZIP_DEFLATED, compresslevel=1)) if suffix == ".npz" else None
-        )
-        shape: tuple[int, ...] = ()
+        if suffix == ".npz":
+            archive = opened.enter_context(zipfile.ZipFile(stream, "w", zipfile.ZIP_DEFLATED, compresslevel=1))
+            if like is not None:
+                _copy_other_arrays(like, indices, archive)
+            stream = opened.enter_context(archive.open((like and like.stored.entry) or f"{layer.kind}.npy", "w", force_zip64=True))
+        has_header = False
 
         def add(pixels: np.ndarray) -> None:
-            nonlocal stream, shape
-            if not shape:
-                shape = (count,) * (count > 1) + pixels.shape
-                if like is not None and len(like.squeezed) == len(shape):  # with its axes of one entry, as in [T,1,H,W]
-                    sides = iter(shape)
-                    shape = tuple(1 if side == 1 else next(sides) for side in like.shape)
-                if archive is not None:
-                    if like is not None and like.entry:
-                        _copy_other_arrays(like, archive, is_cut=like.shape != shape)
-                    stream = opened.enter_context(archive.open(name, "w", force_zip64=True))
-                np.lib.format.write_array_header_1_0(stream, {"descr": pixels.dtype.str, "fortran_order": False, "shape": shape})
-            stream.write(pixels.tobytes())
+            nonlocal has_header
+            if not has_header:
+                shape = (len(indices),) * (len(indices) > 1) + pixels.shape
+                _write_header(stream, pixels.dtype, like.stored.with_sides(shape) if like else shape)
+                has_header = True
+            stream.write(np.ascontiguousarray(pixels).data.cast("B"))
 
         yield add
 
 
-def _copy_other_arrays(stored: Stored, archive: zipfile.ZipFile, *, is_cut: bool) -> None:
-    with zipfile.ZipFile(stored.path) as original:
-        entries = [entry for entry in original.namelist() if entry != stored.entry]
-    if is_cut and entries:
-        log.warning("%s: a part of its maps is written without its %s", paths.display(stored.path), paths.few(entries))
-    for entry in () if is_cut else entries:
+def _write_header(file: IO[bytes], dtype: np.dtype[Any], shape: tuple[int, ...]) -> None:
+    np.lib.format.write_array_header_1_0(
+        file, {"descr": np.lib.format.dtype_to_descr(dtype), "fortran_order": False, "shape": shape}
+    )
+
+
+def _copy_other_arrays(maps: Stack, indices: range, archive: zipfile.ZipFile) -> None:
+    for entry in maps.stored.others:
         with archive.open(entry, "w", force_zip64=True) as copy:
-            copy.writelines(_content(stored.path, entry))
+            if len(indices) < maps.count and (other := _along_time(maps, entry)):
+                length, *sides = other.squeezed
+                kept = indices[: len(indices) - (maps.count - length)]
+                _write_header(copy, other.dtype.newbyteorder("="), other.with_sides((len(kept), *sides)))
+                copy.writelines(part.tobytes() for part in other.parts(tuple(sides), kept))
+            else:
+                copy.writelines(_content(maps.stored.path, entry))
+
+
+def _along_time(maps: Stack, entry: str) -> Stored | None:
+    """Open an array if it counts the frames, or if it counts their pairs, as flow does. One camera matrix or one mask does not."""
+    with suppress(InputError):  # objects can only be copied
+        other = Stored._of(maps.stored.path, entry, "buifcmMSUV")
+        sides = other.squeezed
+        is_single = sides in ((3, 3), (3, 4), (4, 4), maps.shape_of_map)
+        if not is_single and (sides[:1] == (maps.count,) or (sides[:1] == (maps.count - 1,) and len(sides) > 2)):
+            return other
+    return None
 
 
 def _content(path: Path, entry: str) -> Iterator[bytes]:

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from vidgen.errors import InputError
-from vidgen.media import film, images, paths, sinks, tracks
+from vidgen.media import film, images, label_arrays, paths, sinks, tracks
 from vidgen.media.color import HLG, PQ, RGB, SRGB, Color
 from vidgen.media.encoding import Quality, encoding_of
 from vidgen.media.layers import Layer
@@ -104,6 +104,8 @@ def plan_result(source: FrameSource, out: str | Path, request: Request, *, is_be
     if request.adds_alpha or ALPHA in request.keep:
         sinks.check_alpha(out)
     plan = _plan(source, FOLDER if sinks.is_folder(out) else sinks.suffix_of(out), request)
+    if request.is_footage and (further := _beside_the_maps(source, out, plan.suffix)):
+        plan = replace(plan, losses=plan.losses | {paths.few(further, 3): Cause.FORMAT})
     if (lost := plan.lost(Cause.UNEXPECTED)) and not request.allow_loss:
         raise _refusal(source, paths.display(out), lost, request)
     if request.is_footage and is_before_work:
@@ -153,7 +155,8 @@ def _joined(names: list[str]) -> str:
 
 def _plan(source: FrameSource, suffix: str, request: Request) -> Plan:
     if request.numbers_as is not None:  # a still of the same type is written with all else that it holds
-        plan = Plan(request.numbers_as, request.color or SRGB, inheritance=film.Inheritance(layer=request.layer))
+        inheritance = film.Inheritance(layer=request.layer, first_in_stack=source.first_in_stack)
+        plan = Plan(request.numbers_as, request.color or SRGB, inheritance=inheritance)
         return plan if source.origin is None else _with_video(plan, source, source.origin, request)
     suffix = _suffix_of_frames(source, request) if suffix == FOLDER else suffix
     plan = _plan_pixels(source, suffix, request)
@@ -164,6 +167,18 @@ def _plan(source: FrameSource, suffix: str, request: Request) -> Plan:
     if request.is_footage:
         return plan
     return replace(plan, inheritance=film.Inheritance(source.is_anonymized), losses=dict.fromkeys(plan.losses, Cause.MEANT))
+
+
+def _beside_the_maps(source: FrameSource, out: str | Path, suffix: str) -> list[str]:
+    """List the further arrays or channels of maps that are lost. They stay only in a file of their own type for each file."""
+    if source.layer is None or not source.paths:
+        return []
+    first, is_one_file = source.paths[0], sinks.output_place(out, kind="numbers").is_file
+    if film.is_same_type(first, suffix) and is_one_file == (len(source.paths) == 1):
+        return []
+    if label_arrays.is_array(first):
+        return [entry.removesuffix(".npy") for entry in label_arrays.Stored.at(first, source.layer).others]
+    return film.read_header(first, source.layer).further if images.is_read_as_film(first, source.layer) else []
 
 
 def _suffix_of_frames(source: FrameSource, request: Request) -> str:
@@ -248,7 +263,7 @@ def _with_stills(plan: Plan, source: FrameSource, request: Request) -> Plan:
     first = source.paths[0]
     tags = {name.lower(): text for name, text in images.read_credits(first, is_anonymized=source.is_anonymized).items()}
     if not images.is_dpx_or_exr(first):
-        keeps_exif = plan.suffix == ".png" or {plan.suffix, first.suffix.lower()} <= {*film.TIFF}
+        keeps_exif = plan.suffix == ".png" or (plan.suffix in film.TIFF and film.is_same_type(first, plan.suffix))
         losses = dict.fromkeys(images.lost_exif(first, is_kept=keeps_exif and not source.is_anonymized), Cause.MEANT)
         if further := images.further_channels(first):
             losses[f"channels {paths.few(further, 3)}"] = Cause.UNEXPECTED

@@ -163,7 +163,7 @@ class _Stills:
         original = self.files[index] if index < len(self.files) else None
         is_anonymized, layer = self.inheritance.is_anonymized, self.inheritance.layer
         if layer and self.suffix in label_arrays.SUFFIXES:
-            with label_arrays.writing(path, self.suffix, 1, layer, original) as add:
+            with label_arrays.writing(path, self.suffix, range(1), layer, original) as add:
                 add(pixels)
             return
         if layer and original and (content := images.encode_in_mode_of(original, pixels, self.suffix)):
@@ -174,18 +174,17 @@ class _Stills:
             return
         if self.suffix == ".png":
             exif = None if original is None else images.kept_exif(original, is_anonymized=is_anonymized)
-            durable.operations.write(
-                path, images.encode_png(pixels, fast=fast, color=self.color, exif=exif, aspect=self.pixel_aspect)
-            )
+            comment = images.read_comment(original) if layer and original else None
+            content = images.encode_png(pixels, fast=fast, color=self.color, exif=exif, aspect=self.pixel_aspect, comment=comment)
+            durable.operations.write(path, content)
             return
-        types = {self.suffix, original.suffix.lower()} if original else set()
         film.write(
             path,
             self.suffix,
             pixels,
             self.color,
             pixel_aspect=self.pixel_aspect,
-            original=original if len(types) == 1 or types == {*film.TIFF} else None,
+            original=original if original and film.is_same_type(original, self.suffix) else None,
             inheritance=self.inheritance,
             credits_=None if original is None else images.read_credits(original, is_anonymized=is_anonymized),
             timecode=self._timecode(original, index),
@@ -438,7 +437,8 @@ def open_sink(
                     file_names = [paths.pattern_name(pattern, number) for number in paths.frame_numbers(files) or ()]
                 sink = _ImageSink(name, kind, stills, temporary, pattern, file_names)
             elif suffix in label_arrays.SUFFIXES and (layer := stills.inheritance.layer) and num_frames:
-                stack_of_maps = label_arrays.writing(temporary, suffix, num_frames, layer, files[0] if len(files) == 1 else None)
+                indices = range(first := stills.inheritance.first_in_stack, first + num_frames)
+                stack_of_maps = label_arrays.writing(temporary, suffix, indices, layer, files[0] if len(files) == 1 else None)
                 sink = _StackSink(name, writing.enter_context(stack_of_maps))
             elif suffix in (*STILL_SUFFIXES, film.PFM):
                 sink = _SingleImageSink(name, kind, stills, temporary)

@@ -74,6 +74,7 @@ class FrameSource(ABC):
         is_retouched: whether something was taken out of the frames, which its other tracks and channels still show.
         is_anonymized: whether the frames hide someone; see `vidgen.media.anonymity`.
         layer: of frames that are the stored numbers of maps, which of their files' layers they are.
+        first_in_stack: of a part of a NumPy array, the index of its first frame.
         window: of frames that are read with their overscan, where they lie in their files.
         num_before, num_after: of a part of a video, how many frames of the file come before and after it.
     """
@@ -94,6 +95,7 @@ class FrameSource(ABC):
     is_retouched: bool = False
     is_anonymized: bool = False
     layer: Layer | None = None
+    first_in_stack: int = 0
     window: film.Window | None = None
     num_before: int = 0
     num_after: int = 0
@@ -388,6 +390,7 @@ class NumpySource(FrameSource):
         times = _frame_times(name, files, may_be_stills=False) if len(files) > 1 else np.arange(total)
         self._indices = range(*cut_range(name, times, 1 / frame_rate, cut))
         self._times = times - times[self._indices.start]
+        self.first_in_stack = self._indices.start if len(files) == 1 else 0
         height, width = self._first_maps.shape_of_map[:2]
         self.name, self.paths, self.size = name, tuple(files), (height, width)
         self.time_base, self.frame_rate, self.num_frames = 1 / frame_rate, frame_rate, len(self._indices)

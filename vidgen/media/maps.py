@@ -298,6 +298,12 @@ class DepthMaps(Maps):
         """Whether the files hold whole numbers, which count steps of a unit that they do not state."""
         return self._first.dtype.kind != "f"
 
+    @property
+    def has_unit(self) -> bool:
+        """Whether the numbers may count meters or millimeters, unlike levels that were stretched to fill the files."""
+        is_stretched = self.sky.far > self.ceiling and all(self.values(frame).max() >= self.ceiling for frame in self.sample)
+        return self.ceiling > 255 and not is_stretched
+
     @cached_property
     def _range(self) -> tuple[float, float]:
         values = np.stack([self.values(frame) for frame in self.sample])

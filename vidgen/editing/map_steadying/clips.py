@@ -37,7 +37,7 @@ def steadied(maps: Maps, footage: FrameSource, strength: float = 1) -> Iterator[
         return iter(maps)
     pixels = _Pixels(footage, f"steadying {maps.source.name}")
     if isinstance(maps, DepthMaps):
-        return steadied_depth(maps, pixels, strength, ceiling=maps.ceiling, sky=maps.sky)
+        return steadied_depth(maps, pixels, strength, ceiling=maps.ceiling, sky=maps.sky, has_unit=maps.has_unit)
     return (steadied_labels if maps.kind == "labels" else steadied_mattes)(maps, pixels, strength)
 
 

@@ -27,13 +27,20 @@ _SLOPE_PRIOR = 0.5
 
 
 def steadied_depth(
-    maps: Iterable[np.ndarray], footage: Iterable[np.ndarray], strength: float = 1, *, ceiling: float = math.inf, sky: Sky = NO_SKY
+    maps: Iterable[np.ndarray],
+    footage: Iterable[np.ndarray],
+    strength: float = 1,
+    *,
+    ceiling: float = math.inf,
+    sky: Sky = NO_SKY,
+    has_unit: bool = False,
 ) -> Iterator[np.ndarray]:
     """Yield each steadied map. Maps and footage are read twice.
 
     Args:
         strength: scales the correction.
         ceiling: the highest number of files that hold whole numbers.
+        has_unit: whether what would exceed it is clipped. Otherwise, its whole shot is scaled down.
     """
 
     def stations() -> Iterator[Station]:
@@ -47,7 +54,7 @@ def steadied_depth(
         own = small(station)
         return station.values, scale, shift, replace(own, values=scale * own.values + shift)
 
-    scales = steady_scales(map(small, stations()), ceiling).tolist()
+    scales = steady_scales(map(small, stations()), math.inf if has_unit else ceiling).tolist()
     entries = (rescaled(station, *own) for station, own in zip(with_steady_sky(stations(), sky, strength), scales, strict=True))
     for past, (values, scale, shift, center), future in windows(entries, RADIUS):
         others = list(neighbors([entry[-1] for entry in past], center, [entry[-1] for entry in future]))

@@ -13,6 +13,8 @@ _BECOMES_SKY, _LEAVES_SKY = 1 / 3, 0.9
 """Of the votes of each side. The first is below a half, so that a sky which is there in every other frame is kept."""
 _MIN_TRUST = 0.5
 """In sure votes, of each side."""
+_FAR_SHARES = {1: 0.1, 2: 0.5}
+"""Of the scene, which counts as far, by the number of sides. At the end of a shot, a thing that passes looks like flicker."""
 _SLACK_SHARE = 1 / 100
 """Of the height. Thinner regions are outlines that the flow has missed."""
 
@@ -46,9 +48,11 @@ def _voted(center: Station, around: Sequence[Side], sky: Sky, strength: float) -
     weights = np.concatenate(trusts) * sky.is_distance(seen)
     distances = (np.where(weights > 0, seen, 0) * weights).sum(axis=0) / weights.sum(axis=0).clip(1e-9)
     # What stands in for a sky is far away. A near thing before it has merely outrun the flow.
-    known = values[::4, ::4][sky.is_distance(values[::4, ::4])]
-    instead, middle = np.where(own, distances, values[disputed]), np.median(known) if known.size else np.nan
-    is_outvoted &= instead < middle if sky.mark == 0 else instead > middle
+    known = values[::4, ::4][sky.is_distance(values[::4, ::4]) & ~disputed[::4, ::4]]
+    share = _FAR_SHARES[len(around)]
+    limit = np.quantile(known, share if sky.mark == 0 else 1 - share) if known.size else np.nan
+    instead = np.where(own, distances, values[disputed])
+    is_outvoted &= instead <= limit if sky.mark == 0 else instead >= limit
     result = values.copy()
     result[disputed] = np.where(is_outvoted, np.where(own, distances, np.float32(sky.mark)), values[disputed])
     return result

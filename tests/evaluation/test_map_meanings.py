@@ -11,10 +11,12 @@ import pytest
 from tests.map_formats import in_rgb, write_exr, write_video
 from tests.maps import BOX, POLE, depth_of, panning, write_frames
 from vidgen.app import cli
+from vidgen.editing.map_steadying.clips import steadied
 from vidgen.errors import InputError
 from vidgen.evaluation import evaluate_maps
 from vidgen.media import labels
 from vidgen.media.maps import are_label_maps, open_maps, seem_to_be_depth
+from vidgen.media.sources import ArraySource
 
 FOOTAGE, IDS = panning(8)
 DEPTH, ALPHA = depth_of(IDS), np.float32(IDS == BOX)
@@ -71,6 +73,14 @@ def test_video_depth_anything(name, run):
     assert run("evaluate", name, "--kind", "depth", "--target", "truth.npy")["abs_rel"] < (0.05 if ".mp4" in name else 1e-5)
 
 
+def test_the_clips_of_one_folder_of_results_are_paired_without_their_endings():
+    for name, maps in (("boat", DEPTH), ("train", DEPTH[..., ::-1])):
+        np.savez(f"{name}_depths.npz", depths=maps)
+        np.save(f"{name}_true.npy", maps)
+    report = evaluate_maps("*_depths.npz", kind="depth", target="*_true.npy")
+    assert (list(report.maps.clips), report["abs_rel"]) == (["boat", "train"], pytest.approx(0, abs=1e-5))
+
+
 @pytest.mark.parametrize("name", ["pha.mp4", "pha", "com"])
 def test_robust_video_matting(name, run):
     levels = np.uint8(255 * ALPHA)
@@ -94,12 +104,17 @@ def test_mmsegmentation(predicted, true, void, run):
 
 
 @pytest.mark.parametrize(("kind", "score", "best"), [("depth", "abs_rel", 0), ("matte", "mad", 0), ("labels", "miou", 1)])
-def test_blender(kind, score, best, run):
+@pytest.mark.parametrize("index_pass", ["IndexOB", "Object Index"], ids=["4", "5"])
+def test_blender(index_pass, kind, score, best, run):
     for index, (alpha, picture) in enumerate(zip(ALPHA, np.float32(FOOTAGE / 255), strict=True)):
         passes = {f"Combined.{name}": np.float16(picture[..., place] * alpha) for place, name in enumerate("RGB")}
         passes |= {f"Normal.{name}": picture[..., place] for place, name in enumerate("XYZ")}
         passes |= {"Combined.A": np.float16(alpha), "Depth.Z": with_sky(DEPTH, 1e10)[index], "Denoising Depth.Z": 0 * alpha}
-        passes |= {"Mist.Z": DEPTH[index] ** 2 / 99, "IndexOB.X": np.float32(CLASSES[index])}
+        passes |= {
+            "Mist.Z": DEPTH[index] ** 2 / 99,
+            "Denoising Roughness.X": alpha / 2,
+            f"{index_pass}.X": np.float32(CLASSES[index]),
+        }
         write_exr(f"render/{index + 1:04d}.exr", {f"ViewLayer.{name}": values for name, values in passes.items()})
     np.save("truth.npy", {"depth": DEPTH, "matte": ALPHA, "labels": CLASSES}[kind])
     for maps, truth in (("render", "truth.npy"), ("truth.npy", "render")):
@@ -141,6 +156,34 @@ def test_holes_of_a_sensor_are_no_sky_and_no_error():
     report = evaluate_maps(holed, kind="depth", source=FOOTAGE, target=DEPTH)
     assert report["abs_rel"] < 1e-5
     assert not report.findings
+    clean = evaluate_maps(DEPTH, kind="depth", source=FOOTAGE, target=DEPTH)
+    assert [report[name] for name in ("opw", "rtc", "tcc")] == pytest.approx(
+        [clean[name] for name in ("opw", "rtc", "tcc")], abs=0.01
+    )
+
+
+@pytest.mark.parametrize("mark", [0, np.nan, 1e10])
+def test_holes_and_sky_flatter_no_score(mark):
+    noisy = DEPTH * np.random.default_rng(0).uniform(0.9, 1.1, DEPTH.shape).astype(np.float32)
+    noisy[:, : len(DEPTH[0]) // 2] = mark
+    report = evaluate_maps(noisy, kind="depth", source=FOOTAGE, target=DEPTH)
+    assert report["rtc"] < 0.2
+    assert report["tcc"] < 0.25
+
+
+def test_the_sky_does_not_take_the_depth_of_a_thing_that_appears_before_it():
+    maps = with_sky(1 / DEPTH, 0)
+    maps[1:, 4:16, 20:40] = np.quantile(maps[maps > 0], 0.3)
+    assert not next(steadied(open_maps(maps, "depth"), ArraySource(FOOTAGE)))[:20].any()
+
+
+def test_millimeters_near_the_limit_of_their_files_stay_millimeters():
+    scales = np.float32([1, 1.2, 0.8, 1, 1.1, 0.8, 1, 1])[:, None, None]
+    true = DEPTH * (50000 / DEPTH.max())
+    maps = np.uint16(true * scales)
+    maps[2, 30:40, 30:40] = 65000
+    result = np.stack(list(steadied(open_maps(maps, "depth"), ArraySource(FOOTAGE))))
+    assert np.median(result / true) == pytest.approx(1, abs=0.03)
 
 
 # --- kind and range -------------------------------------------------------------------------------------------------------

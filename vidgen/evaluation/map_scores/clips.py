@@ -41,7 +41,7 @@ class Moment:
         truth: like `values`, at its own size.
         valid: the pixels that the user wants counted, bool, at its own size.
         is_sky: of depth, bool [H,W].
-        is_unknown: where depth is not finite, or is sky at a far number; None if nowhere. A stored 0 counts as in the papers.
+        is_unknown: where depth is not finite, or is sky at a far number; None if nowhere.
     """
 
     values: np.ndarray
@@ -60,6 +60,10 @@ class Moment:
     def counted(self, size: tuple[int, ...]) -> np.ndarray:
         """Return where the map is known and `valid`, at a (height, width)."""
         return self.known(size) if self.valid is None else self.known(size) & resized(self.valid, size)
+
+    def measured(self, size: tuple[int, ...]) -> np.ndarray:
+        """Return where depth has neither a hole nor sky. With `valid`, a 0 counts, as in the authors' program."""
+        return self.known(size) if self.valid is not None else resized((self.values == 0).astype(np.float32), size) == 0
 
     def known(self, size: tuple[int, ...]) -> np.ndarray:
         """Return where nothing unknown enters the map at a (height, width)."""

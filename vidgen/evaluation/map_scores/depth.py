@@ -18,7 +18,7 @@ from vidgen.errors import InputError
 from vidgen.evaluation.map_scores.clips import MapClip, Moment, Pair
 from vidgen.evaluation.map_scores.meter import MapMeter
 from vidgen.evaluation.map_scores.tallies import ClipMean, masked_mean
-from vidgen.evaluation.metrics.quality import ssim
+from vidgen.evaluation.metrics.quality import SSIM_WINDOW, ssim_terms
 from vidgen.media import paths
 from vidgen.media.imaging.motion import warp
 from vidgen.media.maps import resized
@@ -35,21 +35,27 @@ def opw_and_rtc(pair: Pair) -> tuple[float, float]:
     assert pair.flow is not None
     depth, warped = pair.first.values, pair.pulled_back(pair.second.values)
     counts = pair.is_visible & (warped > 0) & (pair.flow <= _MAX_FLOW_PIXELS).all(axis=2) & pair.first.counted(depth.shape)
-    if pair.second.is_unknown is not None:
-        counts &= pair.pulled_back(pair.second.is_unknown.astype(np.float32)) == 0
+    counts &= pair.first.measured(depth.shape) & (pair.pulled_back((~pair.second.measured(depth.shape)).astype(np.float32)) == 0)
     agrees = (np.maximum(depth, warped) < _MAX_RATIO * np.minimum(depth, warped)) | (depth <= 0)
     return masked_mean(np.abs(warped - depth), counts), masked_mean(agrees, counts)
 
 
 def tcc(pair: Pair) -> float:
-    """Return the SSIM between the absolute change of the maps and that of the truth. Where that has holes, both count as 0."""
+    """Return the SSIM between the absolute change of the maps and that of the truth.
+
+    The authors' program takes the pixels outside its masks for 0 on both sides, and so for equal. Without masks, they are left out.
+    """
     first, second = pair.first, pair.second
     assert first.truth is not None
     assert second.truth is not None
-    counts = (first.truth > 0) & (second.truth > 0) & first.counted(first.truth.shape) & second.known(first.truth.shape)
+    size = first.truth.shape
+    counts = (first.truth > 0) & (second.truth > 0) & first.counted(size) & first.measured(size) & second.measured(size)
     changes = np.abs([second.like_truth - first.like_truth, second.truth - first.truth]) * counts
     own, true = torch.from_numpy(changes).double()[:, None, None]
-    return float(ssim(own, true).clamp(min=0))
+    if (terms := ssim_terms(own, true)) is None:
+        return math.nan
+    windows, margin = (terms[0] * terms[1])[0, 0].numpy(), SSIM_WINDOW // 2
+    return float(np.maximum(masked_mean(windows, counts[margin:-margin, margin:-margin] | (first.valid is not None)), 0))
 
 
 def opw_of_nvds(pair: Pair) -> float:
@@ -59,7 +65,12 @@ def opw_of_nvds(pair: Pair) -> float:
     assert first.footage is not None
     depth, colors = (warp(image, pair.backward_flow, border=cv2.BORDER_CONSTANT) for image in (first.values, first.footage))
     weights = np.exp(-_NVDS_FALLOFF * np.square(colors - second.footage)).sum(axis=2)
-    return _NVDS_FACTOR * float((weights * np.abs(_normalized(depth) - _normalized(second.values))).mean(dtype=np.float64))
+    is_unknown = (~first.known(depth.shape)).astype(np.float32)
+    counts = second.known(depth.shape) & (warp(is_unknown, pair.backward_flow, border=cv2.BORDER_CONSTANT) == 0)
+    if not counts.any():
+        return math.nan
+    changes = np.abs(_normalized(depth[counts]) - _normalized(second.values[counts]))
+    return _NVDS_FACTOR * float((weights[counts] * changes).mean(dtype=np.float64))
 
 
 def _normalized(depth: np.ndarray) -> np.ndarray:

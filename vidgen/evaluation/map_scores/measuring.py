@@ -32,6 +32,7 @@ from vidgen.media import paths
 from vidgen.media.labels import IGNORED
 from vidgen.media.maps import LabelMaps, list_maps
 from vidgen.media.partners import describe_size
+from vidgen.media.stills import match_names
 from vidgen.system import progress
 
 _METERS: dict[str, type[MapMeter]] = {"labels": LabelMeter, "depth": DepthMeter, "matte": MatteMeter}
@@ -41,7 +42,7 @@ _MAX_ASPECT_DIFFERENCE = 0.02
 _FINDINGS = "the search for flicker"
 _WHY_NONE = {
     **{name: f"needs more than {length} frames" for name, length in WINDOWS.items()},
-    "tcc": "the maps are smaller than its window of 11 pixels",
+    "tcc": "no pixel counts, or the maps are smaller than its window of 11 pixels",
     "frozen_maps": "nothing moves enough to tell",
 }
 
@@ -195,13 +196,14 @@ def _open_clips(where: Any, options: MapOptions) -> dict[str, MapClip]:
             role: _only_clip(place) for role in ("source", "target", "valid_masks") if (place := getattr(options, role)) is not None
         }
         return {"": MapClip(found[0] if found else where, replace(options, **own))}
-    companions: dict[str, Mapping[str, Any]] = {}
+    companions: dict[str, dict[str, Path]] = {}
     for role in ("source", "target", "valid_masks", "flow_files", "backward_flow_files", "cameras"):
         if (place := getattr(options, role)) is not None:
             holds_clips = role in ("source", "target", "valid_masks")
             companions[role] = _by_name(list_maps(place) if holds_clips else _entries(place))
+    companions = match_names({"maps": _by_name(found), **companions})
     clips = {}
-    for name, clip in _by_name(found).items():
+    for name, clip in companions.pop("maps").items():
         for role, named in companions.items():
             if name not in named:
                 lacks = f"has nothing for the clip {paths.display(name)}; it has {paths.few(list(named), 3)}"

@@ -80,7 +80,7 @@ class MapOptions:
         target_encoding: that of the truth.
         depth_scale: the steps per meter of depth in whole numbers, such as 1000 for millimeters.
         max_depth: true depth from here on is left out of the alignment. By default, all of it counts.
-        valid_masks: masks of the pixels that count in `opw`, `rtc`, `tcc` and `tae`.
+        valid_masks: masks of the pixels that count in `opw`, `rtc`, `tcc` and `tae`, even where a map is 0.
         cameras: an .npz file with `intrinsics` [3,3] or [T,3,3] and `poses` [T,4,4], from camera to world, for `tae`.
         fps, assumed_fps: the frame rate of maps and footage that state none.
         allow_truncated: use the readable frames of a damaged video.

@@ -45,7 +45,7 @@ def evaluate_flow(folder: str | Path, *, engine: str = "dis", **options: Any) ->
 
 
 def train_flow(folder: str | Path, **options: Any) -> dict[str, Any]:
-    """See `Train`; `options` may also be fields of `flow.train.TrainConfig`."""
+    """See `Train`; `options` may also be fields of `vidgen.training.flow_network.TrainConfig`."""
     own = {name: value for name, value in options.items() if name in Train.options()}
     further = {name: value for name, value in options.items() if name not in own}
     return Train(out=folder, **own).train(**further)

@@ -305,7 +305,7 @@ def test_an_overwritten_run_stays_until_its_replacement_is_complete(tmp_path, mo
         raise KeyboardInterrupt
 
     with monkeypatch.context() as patch:
-        patch.setattr("flow.train.messages.info", interrupt)  # it follows a checkpoint
+        patch.setattr("vidgen.training.flow_network.messages.info", interrupt)  # it follows a checkpoint
         with pytest.raises(KeyboardInterrupt):
             functions.train_flow(run, overwrite=True, **TINY | {"learning_rate": 0.1})
     assert (run / ".replaced" / weights.name).read_bytes() == earlier

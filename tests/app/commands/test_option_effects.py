@@ -96,7 +96,7 @@ LINES = [
 CUT_SHORT = {
     "data drive": ["vidgen.data.rendered.writing.complete"],
     "data drive --fps": ["vidgen.data.drives.Drive.frames"],
-    "flow train": ["flow.train.train_supervised", "flow.train.fine_tune"],
+    "flow train": ["vidgen.training.flow_network.train_supervised", "vidgen.training.flow_network.fine_tune"],
     "flow table": ["vidgen.evaluation.flow_table.table"],
     "models import": ["vidgen.models.weights.published.import_weights", "vidgen.models.weights.singan.import_weights"],
     "export": ["vidgen.inference.export.export"],

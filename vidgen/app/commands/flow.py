@@ -12,7 +12,7 @@ from pydantic import Field
 
 from vidgen.errors import ConfigError, InputError, printable
 from vidgen.models.weights.devices import current_device, measuring_on
-from vidgen.system import durable, progress
+from vidgen.system import durable
 from vidgen.system.tasks import Argument, Backend, Count, Device, Option, Overwrite, Source, Task, Unused
 
 if TYPE_CHECKING:
@@ -314,12 +314,12 @@ class Train(Task):
         return self.train()
 
     def train(self, **settings: Any) -> dict[str, Any]:
-        """As `run`, with further fields of `flow.train.TrainConfig`."""
+        """As `run`, with further fields of `vidgen.training.flow_network.TrainConfig`."""
         from dataclasses import asdict
 
-        from flow.train import CHECKPOINT, LOCK, LOG, WEIGHTS, TrainConfig, check_folder
         from vidgen.evaluation.known_flow import measure, read_pairs
         from vidgen.models.runtime import choose_device
+        from vidgen.training.flow_network import CHECKPOINT, LOCK, LOG, WEIGHTS, TrainConfig, check_folder
 
         device = str(choose_device(self.device))
         names: dict[str, Literal["float32", "bfloat16"]] = {"fp32": "float32", "bf16": "bfloat16"}
@@ -341,9 +341,6 @@ class Train(Task):
 
             return {f"endpoint_error_{name}": measure(on_device, *pair)["endpoint_error"] for name, pair in pairs.items()}
 
-        def follow(steps: range) -> Iterator[int]:
-            return progress.follow(steps, f"training flow in {printable(self.out)}", len(steps))
-
         if not (self.out / _REPLACED).is_dir():
             check_folder(self.out)
         files = [self.out / name for name in (WEIGHTS, LOG, CHECKPOINT)]
@@ -351,7 +348,7 @@ class Train(Task):
             if self.overwrite:
                 durable.check_places(list(map(durable.Output, files)), inputs=filter(None, [self.init]), overwrite=True)
                 _set_aside(files)
-            options = {"evaluate": endpoint_errors, "initial": self.init, "device": device, "follow": follow}
+            options = {"evaluate": endpoint_errors, "initial": self.init, "device": device}
             weights = self._train(config, options)
         return {"weights": str(weights), "settings": asdict(config)}
 
@@ -359,9 +356,9 @@ class Train(Task):
         import torch
 
         from flow.synthetic import read_textures
-        from flow.train import fine_tune, train_supervised
         from vidgen.data.rendered.flow_pairs import rendered_pairs, training_pairs
         from vidgen.media.frames import open_source
+        from vidgen.training.flow_network import fine_tune, train_supervised
 
         if self.video is None:
             made = training_pairs(self.num_streets, config.height, config.width)

@@ -5,11 +5,11 @@ A run lives in a folder: `last.safetensors` (the complete state for resuming), `
 `log.jsonl`.
 """
 
+import itertools
 import json
 import logging
 import math
-import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any, Literal
@@ -18,15 +18,22 @@ import numpy as np
 import torch
 from safetensors.torch import load as parse_safetensors
 from safetensors.torch import save as format_safetensors
-from torch import Tensor, nn
+from torch import Tensor
 
 from flow.engines import load_network
 from flow.errors import FlowError
-from flow.files import write_atomically
 from flow.losses import endpoint_error, multilevel_loss, unsupervised_loss
 from flow.network import FlowNetwork
 from flow.pixels import normalize
 from flow.synthetic import KnownPair, Scenes, Texture
+from vidgen.errors import TrainingError, printable
+from vidgen.models.runtime import Runtime
+from vidgen.models.translators.base import Networks, Translator
+from vidgen.models.weights.checkpoints import Progress, fill_optimizers, optimizer_tensors
+from vidgen.models.weights.files import text_metadata
+from vidgen.system import durable, progress
+from vidgen.training.loop import LoopSettings, StepRecord, Trainer
+from vidgen.types import Batch, Condition, Losses, OptimizerSettings, Output, Phase, Stage, Step
 
 messages = logging.getLogger(__name__)
 
@@ -35,21 +42,15 @@ WEIGHTS = "weights.safetensors"
 LOG = "log.jsonl"
 LOCK = "run.lock"
 """Name of a lock file that callers may hold in the folder of a run."""
-_SIZE_MULTIPLE = 16
 _FINAL_LEARNING_RATE_SHARE = 0.01
+_NUM_COSINE_STAGES = 32
+"""So many straight pieces follow a cosine within 0.1 % of its height."""
 _MAX_GRADIENT_NORM = 1.0
 _NUM_HELD_OUT = 16
 _HALVING_FROM = 128
 
-StepLosses = Callable[[FlowNetwork, int], dict[str, Tensor]]
-"""(network, step) -> name -> scalar, already weighted; the sum is minimized."""
-
 Evaluation = Callable[[FlowNetwork], dict[str, float]]
 """network -> name -> number for the log."""
-
-
-Follow = Callable[[range], Iterable[int]]
-"""Wraps the range of steps to report progress."""
 
 
 @dataclass(frozen=True)
@@ -85,25 +86,19 @@ class TrainConfig:
     max_noise: float = 0.03
 
     def __post_init__(self) -> None:
-        for name in ("num_steps", "batch_size", "height", "width", "learning_rate", "checkpoint_every_steps"):
-            if not getattr(self, name) > 0:
-                raise FlowError(f"{name}: must be above 0, got {getattr(self, name)}")
-        if self.height % _SIZE_MULTIPLE or self.width % _SIZE_MULTIPLE:
-            raise FlowError(f"height and width: must be multiples of {_SIZE_MULTIPLE}, got {self.height}x{self.width}")
-        if self.precision not in ("float32", "bfloat16"):
-            raise FlowError(f"precision: must be float32 or bfloat16, got {self.precision!r}")
+        if self.height % _Estimator.size_multiple or self.width % _Estimator.size_multiple:
+            raise FlowError(f"height and width: must be multiples of {_Estimator.size_multiple}, got {self.height}x{self.width}")
 
 
 def train_supervised(
-    folder: Path | str,
+    folder: Path,
     config: TrainConfig,
     *,
     textures: Sequence[Texture] = (),
     known_pairs: Sequence[KnownPair] = (),
     initial: Path | str | None = None,
-    evaluate: Evaluation | None = None,
+    evaluate: Evaluation = lambda network: {},
     device: str = "cpu",
-    follow: Follow = iter,
 ) -> Path:
     """Train on synthetic pairs, or resume the run in `folder`.
 
@@ -115,13 +110,13 @@ def train_supervised(
         initial: initial weights; ignored when resuming.
         evaluate: called at every checkpoint; its numbers are logged with the error on held-out synthetic pairs.
         device: torch device.
-        follow: wraps the remaining steps, to display progress.
 
     Returns:
         The weights file.
 
     Raises:
-        FlowError: the folder contains another run, the loss is not finite, or a file cannot be read or written.
+        FlowError: the folder contains another run.
+        TrainingError: a gradient is not finite, or memory runs out.
     """
     scenes = Scenes(
         config.height,
@@ -135,30 +130,26 @@ def train_supervised(
     )
     held_out = Scenes(config.height, config.width, (), config.seed + 1).batch(0, _NUM_HELD_OUT)
 
-    def losses(network: FlowNetwork, step: int) -> dict[str, Tensor]:
+    def batch(step: int) -> Batch:
         pairs = scenes.batch(step, config.batch_size)
-        first, second, truth, visible = (value.to(device) for value in (pairs.first, pairs.second, pairs.flow, pairs.visible))
-        with _precision(config, device):
-            flows = network.pyramid(first, second, num_halvings=_draw_num_halvings(config, step))
-        return {"endpoint": multilevel_loss(flows, truth, visible)}
+        return _batch(pairs.first, pairs.second, pairs.flow, pairs.visible.float())
 
     def evaluate_all(network: FlowNetwork) -> dict[str, float]:
         flow = network(held_out.first.to(device), held_out.second.to(device)).cpu()
         error = float(endpoint_error(flow, held_out.flow, held_out.visible))
-        return {"held_out_endpoint_error": error, **(evaluate(network) if evaluate else {})}
+        return {"held_out_endpoint_error": error, **evaluate(network)}
 
-    return _run(Path(folder), config, losses, evaluate_all, initial, device, follow)
+    return _train(folder, config, batch, evaluate_all, initial, device)
 
 
 def fine_tune(
-    folder: Path | str,
+    folder: Path,
     config: TrainConfig,
     clip: Tensor,
     *,
     initial: Path | str | None = None,
-    evaluate: Evaluation | None = None,
+    evaluate: Evaluation = lambda network: {},
     device: str = "cpu",
-    follow: Follow = iter,
 ) -> Path:
     """Adapt the network to a video without ground truth (census, smoothness, occlusion), or resume the run in `folder`.
 
@@ -171,90 +162,125 @@ def fine_tune(
         raise FlowError(f"clip: must be uint8 [T,3,H,W] with 2 frames or more, got {clip.dtype} {tuple(clip.shape)}")
     if clip.shape[2] < config.height or clip.shape[3] < config.width:
         raise FlowError(f"clip: {clip.shape[3]}x{clip.shape[2]} is smaller than the crops of {config.width}x{config.height}")
-
-    def losses(network: FlowNetwork, step: int) -> dict[str, Tensor]:
-        first, second = (images.to(device) for images in _draw_crops(clip, config, step))
-        with _precision(config, device):
-            forward, backward = network(torch.cat([first, second]), torch.cat([second, first])).chunk(2)
-        return unsupervised_loss(first, second, forward, backward, smoothness_weight=config.smoothness_weight)
-
-    return _run(Path(folder), config, losses, evaluate or (lambda network: {}), initial, device, follow)
+    return _train(folder, config, lambda step: _batch(*_draw_crops(clip, config, step)), evaluate, initial, device)
 
 
-def learning_rate(config: TrainConfig, step: int) -> float:
-    """The learning rate of a step: a linear warm-up, then a cosine down to 1 %."""
-    if step < config.warmup_steps:
-        return config.learning_rate * (step + 1) / config.warmup_steps
-    progress = (step - config.warmup_steps) / max(1, config.num_steps - config.warmup_steps)
-    share = _FINAL_LEARNING_RATE_SHARE + (1 - _FINAL_LEARNING_RATE_SHARE) * (1 + math.cos(math.pi * progress)) / 2
-    return config.learning_rate * share
+def stages(config: TrainConfig) -> list[Stage]:
+    """The schedule: a linear warm-up, then a cosine down to 1 %."""
+    peak, warmup = config.learning_rate, config.warmup_steps
+    length = max(1, config.num_steps - warmup)
+
+    def rate(step: int) -> float:
+        return peak * (_FINAL_LEARNING_RATE_SHARE + (1 - _FINAL_LEARNING_RATE_SHARE) * (1 + math.cos(math.pi * step / length)) / 2)
+
+    ends = sorted({piece * length // _NUM_COSINE_STAGES for piece in range(_NUM_COSINE_STAGES + 1)})
+    decay = [Stage("decay", stop - start, rate(start), rate(stop)) for start, stop in itertools.pairwise(ends)]
+    return [Stage("warm-up", warmup, peak / warmup, peak + peak / warmup), *decay] if warmup else decay
 
 
-def _run(
-    folder: Path,
-    config: TrainConfig,
-    losses: StepLosses,
-    evaluate: Evaluation,
-    initial: Path | str | None,
-    device: str,
-    follow: Follow,
+class _Estimator(Translator[Any]):
+    """The flow network for the training loop. The condition is the first image of a pair, and the target the second."""
+
+    generator: FlowNetwork
+    size_multiple = 16
+
+    def __init__(self, network: FlowNetwork, config: TrainConfig) -> None:
+        super().__init__()
+        self.generator, self.config = network, config
+
+    def translate(self, condition: Condition, carry: None = None) -> tuple[Output, None]:
+        raise NotImplementedError("it draws no frames; `flow.engines.Learned` runs the trained network")
+
+    def rollout(self, batch: Batch, step: Step, carry: None = None) -> tuple[Output, None]:
+        first, second = batch.condition.main[:, 0], batch.target[:, 0]
+        if batch.flow is None:
+            flows = self.generator(torch.cat([first, second]), torch.cat([second, first])).chunk(2)
+        else:  # every other step starts from images of half the size, as large ones do in use
+            is_halved = min(first.shape[-2:]) >= _HALVING_FROM and torch.rand(()) < 0.5
+            flows = self.generator.pyramid(first, second, num_halvings=int(is_halved))
+        return Output(batch.condition.main, extras={"flows": flows}), None
+
+    def phases(self, stage: Stage) -> tuple[Phase, ...]:
+        settings = OptimizerSettings(betas=(0.9, 0.999), weight_decay=self.config.weight_decay)
+        return (Phase("optimizer", (self.generator,), settings),)
+
+    def losses(self, phase: Phase, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
+        first, second, flows = batch.condition.main[:, 0], batch.target[:, 0], output.extras["flows"]
+        with torch.autocast(first.device.type, enabled=False):
+            if batch.flow is None or batch.confidence is None:
+                return unsupervised_loss(first, second, *flows, smoothness_weight=self.config.smoothness_weight)
+            return {"endpoint": multilevel_loss(flows, batch.flow[:, 0], batch.confidence[:, 0].bool())}
+
+
+@dataclass(frozen=True)
+class _Recorder:
+    """Evaluates and saves a run at its checkpoints."""
+
+    folder: Path
+    config: TrainConfig
+    network: FlowNetwork
+    evaluate: Evaluation
+    log: list[str]
+    report: Callable[[int], None]
+
+    def step_done(self, record: StepRecord, trainer: Trainer) -> bool:
+        if record.skipped_updates:
+            raise TrainingError(f"step {record.step}: the gradient is not finite")
+        if record.step % self.config.checkpoint_every_steps == 0 or record.step == record.total_steps:
+            with torch.no_grad():
+                values = record.losses | self.evaluate(self.network.eval())
+            self.log.append(json.dumps({"step": record.step, "seconds": round(trainer.progress.seconds, 1), **values}))
+            self.save(trainer)
+            numbers = ", ".join(f"{name} {value:.3f}" for name, value in values.items())
+            messages.info("step %d of %d: %s", record.step, record.total_steps, numbers)
+        self.report(record.step)
+        return False
+
+    def save(self, trainer: Trainer) -> None:
+        weights = {name: value.cpu() for name, value in self.network.state_dict().items()}
+        tensors = {f"network.{name}": value for name, value in weights.items()}
+        tensors |= {name.replace("/", "."): value.cpu() for name, value in optimizer_tensors(trainer.optimizers).items()}
+        # A single entry, since safetensors writes several in random order; equal weights thus give equal bytes.
+        metadata = {"training": json.dumps({"step": trainer.progress.step, "config": asdict(self.config)})}
+        durable.write_text(self.folder / LOG, "".join(line + "\n" for line in self.log))
+        durable.write_bytes(self.folder / CHECKPOINT, format_safetensors(tensors, metadata))
+        durable.write_bytes(self.folder / WEIGHTS, format_safetensors(weights, metadata))
+
+
+def _train(
+    folder: Path, config: TrainConfig, batch: Callable[[int], Batch], evaluate: Evaluation, initial: Path | str | None, device: str
 ) -> Path:
     check_folder(folder)
     network = _new_network(config, initial).to(device)
-    optimizer = torch.optim.AdamW(network.parameters(), lr=config.learning_rate, weight_decay=config.weight_decay)
-    start = _resume(folder, config, network, optimizer)
-    log = _read_log(folder, start)
-    if start == config.num_steps:  # it may have been interrupted between the last two files
-        _save(folder, config, network, optimizer, start, log)
-    began = time.monotonic()
-    for step in follow(range(start, config.num_steps)):
-        values = _step(network, optimizer, losses, learning_rate(config, step), step)
-        done = step + 1
-        if done % config.checkpoint_every_steps == 0 or done == config.num_steps:
-            values |= _evaluated(network, evaluate)
-            log.append(json.dumps({"step": done, "seconds": round(time.monotonic() - began, 1), **values}))
-            _save(folder, config, network, optimizer, done, log)
-            messages.info(
-                "step %d of %d: %s", done, config.num_steps, ", ".join(f"{name} {value:.3f}" for name, value in values.items())
-            )
+    settings = LoopSettings(config.seed, None, _MAX_GRADIENT_NORM, max_nonfinite_steps=1, max_steps=config.num_steps)
+    runtime = Runtime(torch.device(device), use_bf16=config.precision == "bfloat16")
+    trainer = Trainer(_Estimator(network, config), stages(config), settings, {}, runtime)
+    if (folder / CHECKPOINT).exists():
+        _resume(folder / CHECKPOINT, config, trainer)
+    with progress.task(f"training flow in {printable(folder)}", config.num_steps) as report:
+        recorder = _Recorder(folder, config, network, evaluate, _read_log(folder, trainer.progress.step), report)
+        if trainer.progress.step == config.num_steps:  # it may have been interrupted between the last two files
+            recorder.save(trainer)
+        try:
+            trainer.run(lambda step: [(range(config.batch_size), batch(step))], recorder)
+        except TrainingError as error:
+            change = "a lower `learning_rate`" if error.__cause__ is None else "a lower `batch_size`"
+            raise TrainingError(str(error), hint=f"try a new run with {change}") from error
     return folder / WEIGHTS
 
 
-def _step(network: FlowNetwork, optimizer: torch.optim.Optimizer, losses: StepLosses, rate: float, step: int) -> dict[str, float]:
-    for group in optimizer.param_groups:
-        group["lr"] = rate
-    optimizer.zero_grad(set_to_none=True)
-    terms = losses(network, step)
-    torch.stack(list(terms.values())).sum().backward()
-    norm = nn.utils.clip_grad_norm_(network.parameters(), _MAX_GRADIENT_NORM)
-    if not norm.isfinite():
-        raise FlowError(
-            f"step {step}: the gradient is not finite", hint="resume from the last checkpoint with a lower learning_rate"
-        )
-    optimizer.step()
-    return {name: float(term.detach()) for name, term in terms.items()}
-
-
-@torch.no_grad()
-def _evaluated(network: FlowNetwork, evaluate: Evaluation) -> dict[str, float]:
-    network.eval()
-    values = evaluate(network)
-    network.train()
-    return values
+def _batch(first: Tensor, *others: Tensor) -> Batch:
+    """Pairs [N,C,H,W] as clips of one frame: the first images, the second ones, and their flow and its visibility if known."""
+    second, *truth = (values[:, None] for values in others)
+    return Batch(Condition(frames=first[:, None]), second, *truth)
 
 
 def _new_network(config: TrainConfig, initial: Path | str | None) -> FlowNetwork:
     if initial is not None:
-        return load_network(initial).requires_grad_(True).train()
+        return load_network(initial)
     with torch.random.fork_rng(devices=[]):
         torch.manual_seed(config.seed)
         return FlowNetwork()
-
-
-def _draw_num_halvings(config: TrainConfig, step: int) -> int:
-    """Start every other step from half-size images, as for large images at inference."""
-    enough = min(config.height, config.width) >= _HALVING_FROM
-    return int(enough and np.random.default_rng([config.seed, step]).random() < 0.5)
 
 
 def _draw_crops(clip: Tensor, config: TrainConfig, step: int) -> tuple[Tensor, Tensor]:
@@ -273,30 +299,10 @@ def _draw_crops(clip: Tensor, config: TrainConfig, step: int) -> tuple[Tensor, T
     return first, second
 
 
-def _save(
-    folder: Path, config: TrainConfig, network: FlowNetwork, optimizer: torch.optim.Optimizer, step: int, log: list[str]
-) -> None:
-    weights = {name: value.detach().cpu().contiguous() for name, value in network.state_dict().items()}
-    tensors = {f"network.{name}": value for name, value in weights.items()}
-    for index, state in optimizer.state_dict()["state"].items():
-        tensors.update({f"optimizer.{index}.{name}": value.cpu().contiguous() for name, value in state.items()})
-    # A single entry, since safetensors writes several in random order; equal weights thus give equal bytes.
-    metadata = {"training": json.dumps({"step": step, "config": asdict(config)})}
-    write_atomically(folder / LOG, "".join(line + "\n" for line in log).encode())
-    write_atomically(folder / CHECKPOINT, format_safetensors(tensors, metadata))
-    write_atomically(folder / WEIGHTS, format_safetensors(weights, metadata))
-
-
-def _resume(folder: Path, config: TrainConfig, network: FlowNetwork, optimizer: torch.optim.Optimizer) -> int:
-    """Load the checkpoint in `folder`, if any; returns the number of completed steps."""
-    path = folder / CHECKPOINT
-    if not path.exists():
-        return 0
+def _resume(path: Path, config: TrainConfig, trainer: Trainer) -> None:
     try:
         data = path.read_bytes()
-        tensors = parse_safetensors(data)
-        # Without `safe_open`, which maps the file into memory; some network and FUSE mounts do not support that.
-        metadata = json.loads(data[8 : 8 + int.from_bytes(data[:8], "little")]).get("__metadata__") or {}
+        tensors, metadata = parse_safetensors(data), text_metadata(data)
         if "training" in metadata:
             training = json.loads(metadata["training"])
             step, before = int(training["step"]), training["config"]
@@ -308,16 +314,11 @@ def _resume(folder: Path, config: TrainConfig, network: FlowNetwork, optimizer: 
     changed = [f"{name} was {before.get(name)}, is {value}" for name, value in asdict(config).items() if before.get(name) != value]
     if changed:
         raise FlowError(f"{path}: was started with another configuration ({'; '.join(changed)})", hint="choose another folder")
-    network.load_state_dict(
-        {name.removeprefix("network."): value for name, value in tensors.items() if name.startswith("network.")}
-    )
-    state: dict[int, dict[str, Any]] = {}
-    for name, value in tensors.items():
-        if name.startswith("optimizer."):
-            _, index, key = name.split(".")
-            state.setdefault(int(index), {})[key] = value
-    optimizer.load_state_dict({"state": state, "param_groups": optimizer.state_dict()["param_groups"]})
-    return step
+    weights = {name.removeprefix("network."): tensors.pop(name) for name in list(tensors) if name.startswith("network.")}
+    trainer.translator.generator.load_state_dict(weights)
+    trainer.progress = Progress(step)
+    trainer.begin_stage(0)
+    fill_optimizers(trainer.optimizers, {name.replace(".", "/"): value for name, value in tensors.items()})
 
 
 def check_folder(folder: Path) -> None:
@@ -350,7 +351,3 @@ def _read_log(folder: Path, step: int) -> list[str]:
         except ValueError, KeyError, TypeError, RecursionError:
             continue
     return lines
-
-
-def _precision(config: TrainConfig, device: str) -> torch.autocast:
-    return torch.autocast(torch.device(device).type, dtype=torch.bfloat16, enabled=config.precision == "bfloat16")

@@ -1,4 +1,5 @@
 import json
+import math
 from dataclasses import asdict, replace
 
 import pytest
@@ -10,7 +11,9 @@ from flow.errors import FlowError
 from flow.losses import endpoint_error, multilevel_loss
 from flow.network import FlowNetwork
 from flow.synthetic import Scenes
-from flow.train import CHECKPOINT, LOG, WEIGHTS, TrainConfig, fine_tune, learning_rate, train_supervised
+from vidgen.errors import TrainingError
+from vidgen.training.flow_network import CHECKPOINT, LOG, WEIGHTS, TrainConfig, fine_tune, stages, train_supervised
+from vidgen.training.loop import learning_rate
 
 TINY = TrainConfig(num_steps=4, batch_size=1, height=64, width=64, warmup_steps=2, checkpoint_every_steps=2)
 
@@ -122,31 +125,21 @@ def test_a_gradient_that_is_not_finite_stops_the_run_and_is_not_saved(tmp_path):
     torch.manual_seed(0)
     weights = {name: torch.full_like(value, float("nan")) for name, value in FlowNetwork().state_dict().items()}
     save_file(weights, tmp_path / "nan.safetensors")
-    with pytest.raises(FlowError, match="step 0: the gradient is not finite"):
+    with pytest.raises(TrainingError, match="step 1: the gradient is not finite"):
         train(tmp_path / "run", initial=tmp_path / "nan.safetensors")
     assert not (tmp_path / "run" / CHECKPOINT).exists()
 
 
 def test_the_learning_rate_warms_up_then_falls_to_one_percent():
     config = TrainConfig(num_steps=1000, warmup_steps=100, learning_rate=2.0)
-    assert learning_rate(config, 0) == pytest.approx(0.02)
-    assert learning_rate(config, 99) == learning_rate(config, 100) == pytest.approx(2)
-    assert learning_rate(config, 1000) == pytest.approx(0.02)
-    rates = [learning_rate(config, step) for step in range(100, 1000)]
-    assert rates == sorted(rates, reverse=True)
+    rates = [learning_rate(stage, step) for stage in stages(config) for step in range(stage.num_steps)]
+    assert rates[:100] == pytest.approx([0.02 * step for step in range(1, 101)])
+    assert rates[100:] == pytest.approx([0.02 + 0.99 * (1 + math.cos(math.pi * step / 900)) for step in range(900)], abs=0.002)
 
 
-@pytest.mark.parametrize(
-    ("change", "words"),
-    [
-        ({"num_steps": 0}, "num_steps: must be above 0, got 0"),
-        ({"height": 100}, "multiples of 16, got 100x192"),
-        ({"precision": "float16"}, "must be float32 or bfloat16"),
-    ],
-)
-def test_a_configuration_that_cannot_work_is_refused(change, words):
-    with pytest.raises(FlowError, match=words):
-        TrainConfig(**change)
+def test_a_size_that_the_network_cannot_take_is_refused():
+    with pytest.raises(FlowError, match="multiples of 16, got 100x192"):
+        TrainConfig(height=100)
 
 
 def test_a_clip_that_cannot_be_used_is_refused(tmp_path):

@@ -178,7 +178,7 @@ class _Loader:
         self.used["dino"] = WeightsUsed(path=hub.DINOV2.repository, sha256=hub.DINOV2.checksums[hub.WEIGHTS], published=True)
 
     def _tensors(self, name: str) -> Mapping[str, Tensor]:
-        return read_state_dict(self._files[name].path, None)
+        return read_state_dict(self._files[name].path)
 
     def _small(self, name: str, which: str = "") -> Mapping[str, Tensor]:
         if name in self._files:
@@ -190,7 +190,7 @@ class _Loader:
                 f"`weights` {name}=FILE: {WEIGHTS[name].about}: no file, and torchmetrics, which includes them, is not installed",
                 hint=install_hint("metrics"),
             )
-        return read_state_dict(Path(package.origin).parent / _IN_TORCHMETRICS[name].format(which), None)
+        return read_state_dict(Path(package.origin).parent / _IN_TORCHMETRICS[name].format(which))
 
     def _checked(self, name: str) -> Path:
         """The path of an existing file with the expected checksum; records it among the files used."""

@@ -12,7 +12,6 @@ from vidgen.media.imaging.motion import fine_flow
 from vidgen.media.label_roles import Role, role_of, roles_of
 from vidgen.models.geometry import chamfer, cleaning, depth, odometry
 from vidgen.models.geometry.camera import CameraStep, Rotation
-from vidgen.models.geometry.coordinates import transformed
 from vidgen.models.geometry.egomotion import EgoMotion
 from vidgen.models.geometry.least_squares import Belief, cauchy_weights
 
@@ -48,7 +47,6 @@ def test_an_outlier_has_almost_no_weight():
 def test_driving_enlarges_the_ground_by_speed_times_disparity():
     camera, point = CameraStep(CENTER, speed=1.0), np.array([[0.75, 0.5]])
     assert camera.previous(point, np.array([0.25]))[0] == pytest.approx([0.7, 0.45])
-    assert transformed(camera.homography(camera.ground), point)[0] == pytest.approx([0.7, 0.45])
 
 
 def test_yaw_and_pitch_shift_the_vanishing_point_by_themselves():

@@ -12,7 +12,7 @@ from vidgen.models.networks.feature_discriminators import (
     FeatureStatistics,
     PixelDiscriminator,
     SegmentationDiscriminator,
-    Variation,
+    Shift,
 )
 
 CHANNELS, STRIDES = [4, 6, 8], [4, 8, 16]
@@ -58,7 +58,6 @@ def test_statistics_need_frames() -> None:
 def test_feature_loss_is_the_mean_over_maps_of_the_mean_absolute_difference() -> None:
     fake, real = [torch.full((1, 2, 4, 4), 3.0), torch.zeros(1, 1, 2, 2)], [torch.ones(1, 2, 4, 4), torch.full((1, 1, 2, 2), 0.5)]
     assert features.feature_loss(fake, real).item() == pytest.approx((2 + 0.5) / 2)
-    assert features.feature_loss(fake, real, (1, 3)).item() == pytest.approx((2 + 3 * 0.5) / 4)
 
 
 def test_texture_loss_ignores_where_texture_lies_but_not_how_much_there_is() -> None:
@@ -90,32 +89,13 @@ def test_detail_loss_counts_each_direction_and_width_by_itself() -> None:
 
 def test_a_shift_moves_by_whole_pixels_and_reflects_the_border() -> None:
     x = torch.arange(12.0).view(1, 1, 3, 4)
-    assert features.shift(x, 1, -1)[0, 0].tolist() == [[5, 6, 7, 6], [1, 2, 3, 2], [5, 6, 7, 6]]
-    assert features.shift(x, 0, 0) is x
+    assert Shift(1, -1)(x)[0, 0].tolist() == [[5, 6, 7, 6], [1, 2, 3, 2], [5, 6, 7, 6]]
+    assert Shift(0, 0)(x) is x
 
 
-def test_one_variation_changes_fake_and_real_alike_and_differs_between_draws() -> None:
-    generator = torch.Generator().manual_seed(0)
-    frames = torch.rand(2, 3, 32, 32) * 2 - 1
-    one, other = (Variation.draw(2, generator, max_shift=8, color=0.5) for _ in range(2))
-    assert torch.equal(one(frames), one(frames.clone()))
-    assert not torch.equal(one(frames), other(frames))
-    assert abs(one.down) <= 8
-    assert abs(one.right) <= 8
-
-
-def test_full_strength_color_follows_the_published_ranges() -> None:
-    drawn = Variation.draw(1000, torch.Generator().manual_seed(0), color=1.0)
-    assert drawn.brightness is not None
-    assert drawn.contrast is not None
-    assert drawn.saturation is not None
-    for values, low, high in ((drawn.brightness, -0.5, 0.5), (drawn.contrast, 0.5, 1.5), (drawn.saturation, 0, 2)):
-        assert low <= values.min()
-        assert values.max() <= high
-        assert values.max() - values.min() > 0.9 * (high - low)
-    gray = Variation(0, 0, torch.tensor([0.25]), torch.tensor([1.0]), torch.tensor([0.0]))
-    colored = torch.tensor([0.3, 0.0, -0.3]).view(1, 3, 1, 1)
-    torch.testing.assert_close(gray(colored), torch.full((1, 3, 1, 1), 0.25))
+def test_shifts_are_drawn_from_the_whole_range() -> None:
+    torch.manual_seed(0)
+    assert {Shift.draw(1) for _ in range(100)} == {Shift(down, right) for down in (-1, 0, 1) for right in (-1, 0, 1)}
 
 
 def test_heads_give_logits_fine_to_coarse_for_the_strides_asked_for() -> None:

@@ -1,6 +1,5 @@
 """Foreign weights: read without running anything in them; pretrained features loaded by path or refused by name."""
 
-import hashlib
 import io
 import os
 import pickle
@@ -109,14 +108,6 @@ def test_anything_but_tensors_is_refused(tmp_path: Path) -> None:
     torch.save({"epoch": 3, "weight": torch.zeros(2)}, tmp_path / "w.pth")
     with pytest.raises(CheckpointError, match="not a plain state dict"):
         read_state_dict(tmp_path / "w.pth")
-
-
-def test_a_wrong_checksum_is_refused_with_both(tmp_path: Path) -> None:
-    torch.save({"a": torch.zeros(2)}, tmp_path / "w.pth")
-    found = hashlib.sha256((tmp_path / "w.pth").read_bytes()).hexdigest()
-    assert read_state_dict(tmp_path / "w.pth", found[:8])
-    with pytest.raises(CheckpointError, match=f"{found}, expected 12345678"):
-        read_state_dict(tmp_path / "w.pth", "12345678")
 
 
 @pytest.mark.parametrize("content", [b"", b"<html>", b"version https://git-lfs", b"PK\x03\x04\x00", bytes(range(200))])

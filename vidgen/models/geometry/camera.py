@@ -47,18 +47,6 @@ class CameraStep:
         """Frame widths below the top."""
         return float(self.vanishing_point[1])
 
-    @property
-    def ground(self) -> np.ndarray:
-        """The ground as a plane (a, b, c), whose disparity is ax + by + c."""
-        return np.array([0.0, 1.0, -self.horizon])
-
-    def homography(self, plane: np.ndarray) -> np.ndarray:
-        """From this frame into the previous one, for the points of a plane: K R K^-1 (I + speed v plane^T).
-
-        Source: Hartley and Zisserman, "Multiple View Geometry", equation 13.2.
-        """
-        return self._turn @ (np.eye(3) + self.speed * np.outer([*self.vanishing_point, 1], plane))
-
     def previous(self, positions: np.ndarray, disparity: np.ndarray) -> np.ndarray:
         """Where positions [...,2] of this frame were in the previous one."""
         growth = np.maximum(1 + self.speed * disparity, _MIN_GROWTH)[..., None]

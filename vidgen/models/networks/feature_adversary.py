@@ -13,14 +13,13 @@ from vidgen.models.networks.feature_discriminators import (
     FeatureStatistics,
     PixelDiscriminator,
     SegmentationDiscriminator,
-    Variation,
+    Shift,
     balancing_weights,
     detail_loss,
     feature_loss,
     hinge_discriminator,
     hinge_generator,
     segmentation_adversarial,
-    shift,
     texture_loss,
     weighted_feature_loss,
 )
@@ -274,15 +273,15 @@ class FeatureAdversary(nn.Module):
         num_maps: int,
         pixel_weights: Tensor | None = None,
     ) -> _Compared:
-        variation = Variation.draw(len(fake), torch.default_generator, max_shift=self.max_shift)
+        shift = Shift.draw(self.max_shift)
         part = self._draw_crop(fake)
-        seen_fake, seen_real = variation(fake[part].float()), variation(real[part].float())
+        seen_fake, seen_real = shift(fake[part].float()), shift(real[part].float())
         with torch.no_grad():
             truth = self.statistics(backbone(seen_real, num_maps))
         features = self.statistics(backbone(seen_fake, num_maps))
-        moved = shift(condition[part], variation.down, variation.right)
+        moved = shift(condition[part])
         if pixel_weights is not None:
-            pixel_weights = shift(pixel_weights[part], variation.down, variation.right)
+            pixel_weights = shift(pixel_weights[part])
         balance = None
         if self.balances_classes:
             balance = balancing_weights(moved[:, :1].long(), self.num_labels)

@@ -74,11 +74,9 @@ class FeatureStatistics(nn.Module):
         ]
 
 
-def feature_loss(fake: Features, real: Features, weights: Sequence[float] | None = None) -> Tensor:
-    """Mean absolute difference of normalized features, averaged over the feature maps, optionally weighted by `weights`."""
-    chosen = list(weights) if weights is not None else [1.0] * len(fake)
-    terms = [weight * F.l1_loss(a, b.detach()) for weight, a, b in zip(chosen, fake, real, strict=False) if weight]
-    return torch.stack(terms).sum() / sum(chosen)
+def feature_loss(fake: Features, real: Features) -> Tensor:
+    """Mean absolute difference of normalized features, averaged over the feature maps."""
+    return torch.stack([F.l1_loss(a, b.detach()) for a, b in zip(fake, real, strict=False)]).sum() / len(fake)
 
 
 def weighted_feature_loss(fake: Features, real: Features, pixel_weights: Tensor) -> Tensor:
@@ -129,56 +127,28 @@ def _edge_strengths(frames: Tensor, window: int) -> list[Tensor]:
 
 
 @dataclass(frozen=True)
-class Variation:
-    """An augmentation applied to both fake and real frames before the backbone.
+class Shift:
+    """A move by whole pixels, for both fake and real frames before the backbone.
 
     Strided features always sample the same phase of an image and would imprint their grid on the generator; a different shift in
-    each update prevents that. Colors vary per sample.
-
-    Attributes:
-        down, right: shift in pixels.
-        brightness, contrast, saturation: per sample [N], added and multiplied; None leaves colors unchanged.
+    each update prevents that.
     """
 
     down: int
     right: int
-    brightness: Tensor | None = None
-    contrast: Tensor | None = None
-    saturation: Tensor | None = None
 
     @classmethod
-    def draw(cls, num_samples: int, generator: torch.Generator, *, max_shift: int = 8, color: float = 0.0) -> Variation:
-        """Random values; `color` from 0 (none) to 1 (the published strength of DiffAugment)."""
-        down, right = (int(torch.randint(-max_shift, max_shift + 1, (), generator=generator)) for _ in range(2))
-        if not color:
-            return cls(down, right)
-        brightness, contrast, saturation = (torch.rand(num_samples, generator=generator) * 2 - 1 for _ in range(3))
-        return cls(down, right, 0.5 * color * brightness, 1 + 0.5 * color * contrast, 1 + color * saturation)
+    def draw(cls, max_shift: int = 8) -> Shift:
+        """A random one."""
+        return cls(*(int(torch.randint(-max_shift, max_shift + 1, ())) for _ in range(2)))
 
     def __call__(self, frames: Tensor) -> Tensor:
-        """Vary [N,3,H,W]; borders are reflected."""
-        return shift(self._colored(frames), self.down, self.right)
-
-    def _colored(self, frames: Tensor) -> Tensor:
-        if self.brightness is None or self.contrast is None or self.saturation is None:
+        """Move an image or condition [N,C,H,W]; borders are reflected."""
+        down, right, (height, width) = self.down, self.right, frames.shape[-2:]
+        if not down and not right:
             return frames
-        brightness, contrast, saturation = (
-            values.to(frames).view(-1, 1, 1, 1) for values in (self.brightness, self.contrast, self.saturation)
-        )
-        frames = frames + brightness
-        gray = frames.mean(1, keepdim=True)
-        frames = gray + (frames - gray) * saturation
-        mean = frames.mean((1, 2, 3), keepdim=True)
-        return mean + (frames - mean) * contrast
-
-
-def shift(frames: Tensor, down: int, right: int) -> Tensor:
-    """Move an image or condition [N,C,H,W] by whole pixels; borders are reflected."""
-    if not down and not right:
-        return frames
-    height, width = frames.shape[-2:]
-    padded = F.pad(frames, (max(right, 0), max(-right, 0), max(down, 0), max(-down, 0)), mode="reflect")
-    return padded[..., max(-down, 0) : max(-down, 0) + height, max(-right, 0) : max(-right, 0) + width]
+        padded = F.pad(frames, (max(right, 0), max(-right, 0), max(down, 0), max(-down, 0)), mode="reflect")
+        return padded[..., max(-down, 0) : max(-down, 0) + height, max(-right, 0) : max(-right, 0) + width]
 
 
 class FeatureDiscriminator(nn.Module):

@@ -3,7 +3,6 @@
 from collections.abc import Sequence
 from typing import Literal
 
-import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
@@ -24,23 +23,15 @@ class Vgg19Features(nn.Module):
     _PLAN = (64, 64, "pool", 128, 128, "pool", 256, 256, 256, 256, "pool", 512, 512, 512, 512, "pool", 512)
     _TAPS = (1, 6, 11, 20, 29)
 
-    mean: Tensor
-    std: Tensor
-
     def __init__(self, input_normalization: Literal["none", "imagenet"] = "none", width_divisor: int = 1) -> None:
         super().__init__()
         self.features = _convolutions(self._PLAN, width_divisor)
         self.input_normalization = input_normalization
-        self.register_buffer("mean", torch.tensor(IMAGENET_MEAN).view(1, 3, 1, 1), persistent=False)
-        self.register_buffer("std", torch.tensor(IMAGENET_DEVIATION).view(1, 3, 1, 1), persistent=False)
         self.requires_grad_(False)
 
     def forward(self, images: Tensor) -> list[Tensor]:
         """[N,3,H,W] in -1..1 -> five feature maps."""
-        x = images
-        if self.input_normalization == "imagenet":
-            x = ((x + 1) / 2 - self.mean) / self.std
-        return _tapped(self.features, x, self._TAPS)
+        return _tapped(self.features, _for_imagenet(images) if self.input_normalization == "imagenet" else images, self._TAPS)
 
 
 class Vgg16Features(nn.Module):
@@ -56,7 +47,7 @@ class Vgg16Features(nn.Module):
 
     def forward(self, images: Tensor) -> list[Tensor]:
         """[N,3,H,W] in -1..1 -> three feature maps."""
-        return _tapped(self.features, normalized((images + 1) / 2, IMAGENET_MEAN, IMAGENET_DEVIATION), self._TAPS)
+        return _tapped(self.features, _for_imagenet(images), self._TAPS)
 
 
 class Vgg19FirstDense(nn.Module):
@@ -71,24 +62,21 @@ class Vgg19FirstDense(nn.Module):
     _PLAN = (64, 64, "pool", 128, 128, "pool", *(256,) * 4, "pool", *(512,) * 4, "pool", *(512,) * 4, "pool")
     _SIDE = 224
 
-    mean: Tensor
-    std: Tensor
-
     def __init__(self, width_divisor: int = 1) -> None:
         super().__init__()
         self.features = _convolutions(self._PLAN, width_divisor)
         self.classifier = nn.Sequential(nn.Linear(512 // width_divisor * (self._SIDE // 32) ** 2, 4096))
-        self.register_buffer("mean", torch.tensor(IMAGENET_MEAN).view(1, 3, 1, 1), persistent=False)
-        self.register_buffer("std", torch.tensor(IMAGENET_DEVIATION).view(1, 3, 1, 1), persistent=False)
         self.requires_grad_(False)
 
     def forward(self, images: Tensor) -> Tensor:
         """[N,3,H,W] in -1..1 -> [N,4096]; images of other sizes are resized to 224x224."""
         if images.shape[-2:] != (self._SIDE, self._SIDE):
             images = F.interpolate(images, (self._SIDE, self._SIDE), mode="bilinear", antialias=True, align_corners=False)
-        x = ((images + 1) / 2 - self.mean) / self.std
-        numbers: Tensor = self.classifier(self.features(x).flatten(1))
-        return numbers
+        return self.classifier(self.features(_for_imagenet(images)).flatten(1))
+
+
+def _for_imagenet(images: Tensor) -> Tensor:
+    return normalized((images + 1) / 2, IMAGENET_MEAN, IMAGENET_DEVIATION)
 
 
 def _tapped(layers: nn.Sequential, x: Tensor, indices: Sequence[int]) -> list[Tensor]:

@@ -1,12 +1,12 @@
 """A history of generated images for discriminators."""
 
-from typing import Any
-
 import torch
-from torch import Tensor, nn
+from torch import Tensor
+
+from vidgen.models.networks.references import Filled
 
 
-class ImagePool(nn.Module):
+class ImagePool(Filled):
     """Returns each image or, once `size` images are stored, with probability 1/2 an earlier one instead.
 
     Source: Shrivastava et al., CVPR 2017, as pix2pixHD uses it. The images are part of checkpoints, and random numbers come from
@@ -42,10 +42,3 @@ class ImagePool(nn.Module):
         earlier = self.pictures[chosen : chosen + 1].clone()
         self.pictures[chosen] = image[0]
         return earlier
-
-    def _load_from_state_dict(self, state_dict: dict[str, Any], prefix: str, *args: Any, **options: Any) -> None:
-        """Resize the buffer to the loaded images, whose size depends on the data."""
-        stored = state_dict.get(f"{prefix}pictures")
-        if stored is not None:
-            self.pictures = self.pictures.new_empty(stored.shape)
-        super()._load_from_state_dict(state_dict, prefix, *args, **options)

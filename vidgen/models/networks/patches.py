@@ -13,7 +13,7 @@ matches of the level below, and the distances for completeness are searched the 
 import itertools
 import math
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 
 import torch
 from torch import Tensor
@@ -270,7 +270,6 @@ def synthesize(
     loop: bool = False,
     matching: Matching | None = None,
     seed: int = 0,
-    report: Callable[[int, int], None] | None = None,
     on_iteration: Callable[[], None] = lambda: None,
 ) -> Synthesis:
     """Synthesize a new volume from patches of `example` [C,T,H,W], from coarse to fine.
@@ -281,7 +280,6 @@ def synthesize(
         start: returns the initial guess for a size.
         first_level: initial level; at 0 the layout is free, at higher levels it increasingly follows the guess.
         loop: whether the first frame follows the last.
-        report: called with the number of finished levels and their total.
         on_iteration: called after each refinement of each level.
 
     Returns:
@@ -307,13 +305,11 @@ def synthesize(
             guess = _continued(_closed(guess, overlap), overlap)
             on_iteration()
         guess = _closed(guess, overlap)
-        if report is not None:
-            report(level + 1 - first_level, len(sizes) - first_level)
     assert matches is not None
     return Synthesis(guess, _places(matches, sharp.window, sizes[-1], is_loop=overlap > 0))
 
 
-def enlarge(image: Tensor, factor: float, *, matching: Matching | None = None, seed: int = 0) -> Tensor:
+def enlarge(image: Tensor, factor: float, *, seed: int = 0) -> Tensor:
     """An image [C,1,H,W] in -1..1 with `factor` times as many pixels a side, with detail from the image itself.
 
     The size grows in small steps. On each, patches of the blurry enlargement are matched with the blurred image and replaced by
@@ -321,7 +317,7 @@ def enlarge(image: Tensor, factor: float, *, matching: Matching | None = None, s
     "Super-Resolution from a Single Image", ICCV 2009; Freedman and Fattal, "Image and Video Upscaling from Local Self-Examples",
     2011.
     """
-    matching = replace(matching or Matching(), window=(1, 5, 5), completeness=None, layout=0.0)
+    matching = Matching(window=(1, 5, 5), completeness=None, layout=0.0)
     generator = torch.Generator().manual_seed(seed)
     num_steps = max(1, round(math.log(factor) / math.log(2 ** (1 / 3))))
     height, width = image.shape[2:]

@@ -19,7 +19,7 @@ from vidgen.models.networks.encoding import fold_time
 from vidgen.models.networks.feature_discriminators import (
     FeatureDiscriminator,
     FeatureStatistics,
-    Variation,
+    Shift,
     hinge_discriminator,
     hinge_generator,
     local_deviation,
@@ -79,7 +79,7 @@ class Cut(Translator[Carry]):
         assert weights is not None
         fake, real, source = (fold_time(frames) for frames in (output.frames, batch.window_target, batch.window_condition.main))
         if "features" not in output.extras:  # both phases use them
-            shifted = Variation.draw(len(fake), torch.default_generator)
+            shifted = Shift.draw()
             backbone = networks[self.network]
             output.extras["features"] = [
                 self.statistics(backbone(shifted(side), self._maps.stop))[self._maps] for side in (fake, real, source)

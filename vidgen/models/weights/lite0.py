@@ -66,7 +66,7 @@ def find() -> dict[str, Tensor]:
     )
 
 
-def read(file: Path, sha256: str | None = None) -> dict[str, Tensor]:
+def read(file: Path) -> dict[str, Tensor]:
     """Read the tensors that `EfficientNetFeatures` uses, from a file with its names or with timm's.
 
     Raises:
@@ -76,7 +76,7 @@ def read(file: Path, sha256: str | None = None) -> dict[str, Tensor]:
 
     layers = timm_layers()
     tensors = {}
-    for name, value in read_state_dict(file, sha256).items():
+    for name, value in read_state_dict(file).items():
         layer, _, part = name.rpartition(".")
         layer = layers.get(layer, layer)
         if layer in layers.values() and part != "num_batches_tracked":

@@ -34,13 +34,13 @@ class Entry:
     """A network for translators to declare.
 
     Attributes:
-        load: weights file and checksum -> the frozen network, in eval mode.
+        load: weights file -> the frozen network, in eval mode.
         about: description of the file, for messages.
         published: gives the published network, which all callers share; None if its file must be given by path.
         sha256: of the published file, by which runs and reports identify the network.
     """
 
-    load: Callable[[Path, str | None], nn.Module]
+    load: Callable[[Path], nn.Module]
     about: str
     published: Callable[[], nn.Module] | None = None
     sha256: str | None = None
@@ -54,65 +54,65 @@ class Loaded:
     sha256: Mapping[str, str]
 
 
-def load_vgg19(path: Path, sha256: str | None = None, *, width_divisor: int = 1) -> Vgg19Features:
+def load_vgg19(path: Path, *, width_divisor: int = 1) -> Vgg19Features:
     """VGG-19 features from torchvision's `vgg19` weights; the classifier's are ignored.
 
     Raises:
         CheckpointError: the file is missing or is not VGG-19.
     """
-    state = read_state_dict(path, sha256)
+    state = read_state_dict(path)
     features = Vgg19Features(width_divisor=width_divisor)
     known = {name: value for name, value in state.items() if name in features.state_dict()}
     load_into(features, known, str(path))
     return features.eval()
 
 
-def load_vgg19_fc1(path: Path, sha256: str | None = None, *, width_divisor: int = 1) -> Vgg19FirstDense:
+def load_vgg19_fc1(path: Path, *, width_divisor: int = 1) -> Vgg19FirstDense:
     """VGG-19 up to its first fully connected layer, from torchvision's `vgg19` weights.
 
     Raises:
         CheckpointError: the file is missing or is not VGG-19 with its classifier.
     """
-    state = read_state_dict(path, sha256)
+    state = read_state_dict(path)
     network = Vgg19FirstDense(width_divisor)
     load_into(network, {name: value for name, value in state.items() if name in network.state_dict()}, str(path))
     return network.eval()
 
 
-def load_efficientnet_lite0(path: Path, sha256: str | None = None) -> EfficientNetFeatures:
+def load_efficientnet_lite0(path: Path) -> EfficientNetFeatures:
     """EfficientNet-Lite0 features from a state dict, also timm's.
 
     Raises:
         CheckpointError: the file is missing or is not EfficientNet-Lite0.
     """
     try:
-        return EfficientNetFeatures(lite0.read(path, sha256)).eval()
+        return EfficientNetFeatures(lite0.read(path)).eval()
     except (KeyError, ValueError) as error:
         raise CheckpointError(f"{path}: not EfficientNet-Lite0 ({error})") from error
 
 
-def load_resnet18(path: Path, sha256: str | None = None) -> ResNetFeatures:
+def load_resnet18(path: Path) -> ResNetFeatures:
     """ResNet-18 features from the state dict of timm or torchvision.
 
     Raises:
         CheckpointError: the file is missing or is not ResNet-18.
     """
     try:
-        return ResNetFeatures(read_state_dict(path, sha256)).eval()
+        return ResNetFeatures(read_state_dict(path)).eval()
     except (KeyError, ValueError) as error:
         raise CheckpointError(f"{path}: not ResNet-18 ({error})") from error
 
 
-def load_vgg16(path: Path, sha256: str | None = None) -> Vgg16Features:
+def load_vgg16(path: Path) -> Vgg16Features:
     """VGG-16 features from the state dict of timm or torchvision.
 
     Raises:
         CheckpointError: the file is missing or is not VGG-16.
     """
-    return fill(Vgg16Features(), read_state_dict(path, sha256), "VGG-16")
+    return fill(Vgg16Features(), read_state_dict(path), "VGG-16")
 
 
-def _from_hub(load: Callable[[Path, str | None], nn.Module], about: str, network: hub.Network[Any]) -> Entry:
+def _from_hub(load: Callable[[Path], nn.Module], about: str, network: hub.Network[Any]) -> Entry:
     def published() -> nn.Module:
         with on_device("cpu"):
             return hub.load(network)
@@ -130,13 +130,13 @@ def _lite0_of(_folder: Path | None) -> nn.Module:
     return EfficientNetFeatures(lite0.find()).eval()
 
 
-def load_hed(path: Path, sha256: str | None = None, *, width_divisor: int = 1) -> HolisticallyNestedEdges:
+def load_hed(path: Path, *, width_divisor: int = 1) -> HolisticallyNestedEdges:
     """The edge detector of SketchyGAN, from the state dict of its PyTorch port, old or new.
 
     Raises:
-        CheckpointError: the file is missing, has another checksum, or is not HED.
+        CheckpointError: the file is missing or is not HED.
     """
-    state = {re.sub("^module", "net", name): value for name, value in read_state_dict(path, sha256).items()}
+    state = {re.sub("^module", "net", name): value for name, value in read_state_dict(path).items()}
     network = HolisticallyNestedEdges(width_divisor)
     load_into(network, state, str(path))
     return network.eval()
@@ -177,7 +177,7 @@ def load(declared: Iterable[Pretrained], files: Mapping[str, Path]) -> Loaded:
             continue
         if path is None or not path.is_file():
             raise missing_file(item, path, entry.about)
-        networks[item.name] = entry.load(path, None)
+        networks[item.name] = entry.load(path)
         hashes[item.name] = _identity(item.name, path)
     unknown = files.keys() - CATALOG.keys()
     if unknown:

@@ -11,7 +11,6 @@ from torch import Tensor
 from vidgen.errors import CheckpointError
 from vidgen.models.weights import legacy_torch, pickles
 from vidgen.models.weights.files import describe_foreign_file, read_weights
-from vidgen.system import durable
 
 _HOLDERS = ("state_dict", "model_state_dict", "params_ema", "params", "model", "net", "weights")
 """Common keys of the state dict in training checkpoints."""
@@ -19,22 +18,17 @@ _MAX_LAYERS = 8
 _MORE_THAN_TENSORS = "contains more than tensors (pickled objects or code) and was refused; save a plain state dict instead"
 
 
-def read_state_dict(path: Path, sha256: str | None = None, names: Sequence[str] = ()) -> dict[str, Tensor]:
+def read_state_dict(path: Path, names: Sequence[str] = ()) -> dict[str, Tensor]:
     """A state dict from a .safetensors or a PyTorch .pth file, without the wrappers of training programs.
 
     Args:
-        sha256: expected SHA-256 of the file, or its beginning; None to skip the check.
         names: possible names of the network in a file with several.
 
     Raises:
-        CheckpointError: the file is missing, damaged, contains anything but tensors, or has the wrong checksum.
+        CheckpointError: the file is missing, damaged, or contains anything but tensors.
     """
     if not path.is_file():
         raise CheckpointError(f"{path}: no such weights file")
-    if sha256 is not None:
-        found = durable.fingerprint(path).sha256
-        if not found.startswith(sha256.lower()):
-            raise CheckpointError(f"{path}: its SHA-256 is {found}, expected {sha256}")
     if path.suffix == ".safetensors":
         stored = read_weights(path).tensors
         _check_tensors(path, stored)

@@ -14,7 +14,7 @@ from torch.nn import functional as F
 
 from flow.warp import in_frame, warp
 from vidgen.models.networks.encoding import fold_time
-from vidgen.models.networks.feature_discriminators import Features, Variation, feature_loss, shift
+from vidgen.models.networks.feature_discriminators import Features, Shift, feature_loss
 from vidgen.models.networks.losses import masked_l1
 from vidgen.models.translators.base import Networks
 from vidgen.models.translators.settings import FeatureSettings
@@ -37,7 +37,7 @@ class _Judged:
 
     features: Features
     labels: Tensor
-    variation: Variation
+    shift: Shift
 
 
 @dataclass(frozen=True)
@@ -58,7 +58,7 @@ class EnhancerLosses:
         losses = {"l1": self.weights.l1_weight * F.l1_loss(output.frames, canvases)}
         if weight := self.feature_weights.likeness_weight:
             with torch.no_grad():
-                of_canvas = self.of_images.features(judged.variation(_as_filmed(canvases[:, -1], batch)), backbone)
+                of_canvas = self.of_images.features(judged.shift(_as_filmed(canvases[:, -1], batch)), backbone)
             losses["content"] = weight * feature_loss(judged.features[_CONTENT_MAPS], of_canvas[_CONTENT_MAPS])
         if weight := self.weights.foreground_l1_weight:
             labels = batch.window_condition.tensors["labels"]
@@ -75,23 +75,23 @@ class EnhancerLosses:
         backbone = networks[self.of_images.network]
         with torch.no_grad():
             judged = self._judged(batch, output, backbone)
-            of_footage = self.of_images.features(judged.variation(batch.window_target[:, -1]), backbone)
+            of_footage = self.of_images.features(judged.shift(batch.window_target[:, -1]), backbone)
         fake = self.of_images([values.detach() for values in judged.features], judged.labels)
         condition = batch.window_condition.tensors
-        real = self.of_images(of_footage, _varied(condition.get("real_labels", condition["judged_labels"]), judged.variation))
+        real = self.of_images(of_footage, _shifted(condition.get("real_labels", condition["judged_labels"]), judged.shift))
         output.accuracies[PHASE] = accuracy(fake, real)
         return {f"{PHASE}_real": logistic_loss(real, real=True), f"{PHASE}_fake": logistic_loss(fake, real=False)}
 
     def _judged(self, batch: Batch, output: Output, backbone: nn.Module) -> _Judged:
         """Compute it once for both sides. The last frame has been through the recurrence, as users' frames have."""
         if "judged" not in output.extras:
-            variation = Variation.draw(len(output.frames), torch.default_generator, max_shift=self.feature_weights.max_shift)
+            shift = Shift.draw(self.feature_weights.max_shift)
             labels = batch.window_condition.tensors["judged_labels"]
             # Only the drawing learns from it. The mask would learn to drop the past, since any one canvas is sharper alone.
             assert output.raw is not None
             frame = output.raw[:, -1] + (output.frames[:, -1] - output.raw[:, -1]).detach()
-            features = self.of_images.features(variation(_as_filmed(frame, batch)), backbone)
-            output.extras["judged"] = _Judged(features, _varied(labels, variation), variation)
+            features = self.of_images.features(shift(_as_filmed(frame, batch)), backbone)
+            output.extras["judged"] = _Judged(features, _shifted(labels, shift), shift)
         return output.extras["judged"]
 
     def _drill_losses(self, batch: Batch, output: Output) -> Losses:
@@ -142,9 +142,9 @@ def _softened(images: Tensor) -> Tensor:
     return F.avg_pool2d(F.avg_pool2d(F.pad(images, (2, 2, 2, 2), mode="replicate"), 3, 1), 3, 1)
 
 
-def _varied(labels: Tensor, variation: Variation) -> Tensor:
+def _shifted(labels: Tensor, shift: Shift) -> Tensor:
     """Shift the last of some label maps [B,T,H,W] as its frame is."""
-    return shift(labels[:, -1:].float(), variation.down, variation.right)[:, 0]
+    return shift(labels[:, -1:].float())[:, 0]
 
 
 def _pairs(frames: Tensor) -> tuple[Tensor, Tensor]:

@@ -43,6 +43,20 @@ def comparable(name: str) -> str:
     return unicodedata.normalize("NFC", name)
 
 
+def clip_name(where: str | Path) -> str:
+    """The name of a clip without its cut and suffix. Folders have no suffix, even if their name has a dot."""
+    path = Path(split_cut(os.fspath(where))[0])
+    return path.name if path.is_dir() else path.stem
+
+
+def by_clip_name(clips: Iterable[Path]) -> dict[str, list[Path]]:
+    """Group clips by the `comparable` name that pairs them with those of another folder."""
+    groups: dict[str, list[Path]] = {}
+    for clip in clips:
+        groups.setdefault(comparable(clip_name(clip)), []).append(clip)
+    return groups
+
+
 def missing(path: Path) -> InputError:
     """The error for a missing path, with similar names in the same folder as a hint."""
     folder = path.parent

@@ -110,4 +110,4 @@ def _suffix(source: str | Path) -> str:
 def _beside(source: Path, ending: str) -> Path:
     place = Path(paths.expanded(paths.split_cut(str(source))[0]))
     place = place if place.name not in ("", "..") else Path(place.absolute())
-    return place.with_name(f"{place.name if place.is_dir() else place.stem}{ending}")
+    return place.with_name(f"{paths.clip_name(place)}{ending}")

@@ -185,7 +185,7 @@ def _outputs(labels: str, output: Path | None, model: Path | None, overwrite: bo
     if output is not None:
         return (output, output) if model is None else (output.with_name(f"{output.stem}{LABELS_MARK}.mkv"), output)
     place = Path(os.path.abspath(paths.split_cut(paths.expanded(labels))[0]))
-    name = (place.name if place.is_dir() else place.stem).removesuffix(LABELS_MARK)
+    name = paths.clip_name(place).removesuffix(LABELS_MARK)
     folder = model / "results" if model is not None and file_types.kind_of(model) == "a run folder" else place.parent
     stems = (f"{name}-edited{'' if number == 1 else f'-{number}'}" for number in itertools.count(1))
     pairs = ((folder / f"{stem}{LABELS_MARK}.mkv", folder / f"{stem}.mp4") for stem in stems)

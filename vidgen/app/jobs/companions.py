@@ -2,7 +2,6 @@
 
 import glob
 import os
-from collections.abc import Sequence
 from pathlib import Path
 
 from vidgen.errors import InputError
@@ -46,15 +45,8 @@ class Companion:
                     raise  # or it has the tree of the inputs
         self._is_clip = self._folder.is_dir() and self._candidates == [self._folder]
         label_maps = [maps for maps in map(labels_beside, self._candidates) if not self._is_clip and maps.is_file()]
-        self._by_name = self._named(label_maps) | self._named(self._candidates)
+        self._by_name = paths.by_clip_name(label_maps) | paths.by_clip_name(self._candidates)
         self._images: dict[str, list[Path]] | None = None
-
-    @staticmethod
-    def _named(candidates: Sequence[Path]) -> dict[str, list[Path]]:
-        result: dict[str, list[Path]] = {}
-        for clip in candidates:
-            result.setdefault(paths.comparable(_name_of(clip)), []).append(clip)
-        return result
 
     def of(self, job: Path, identity: str | None = None) -> str:
         """The one that belongs to an input.
@@ -73,11 +65,11 @@ class Companion:
         candidates, by_name = self._candidates, self._by_name
         if self._is_clip and (self._several or (images.is_image(job) and job.is_file())):  # each of its images belongs to one input
             candidates = [entry for entry in paths.list_folder(self._folder) if images.is_image(entry)]
-            self._images = self._images or self._named(candidates)
+            self._images = self._images or paths.by_clip_name(candidates)
             by_name = self._images
         if len(candidates) == 1 and not self._several:
             return str(candidates[0])
-        name = paths.comparable(_name_of(job))
+        name = paths.comparable(paths.clip_name(job))
         fitting = by_name.get(name, [])
         if len(fitting) == 1 and (len(candidates) > 1 or self._folder.is_dir()):
             return str(fitting[0])
@@ -95,12 +87,13 @@ class Companion:
         place = self._folder / identity
         if os.path.lexists(place):
             return place
-        stem = place.stem if images.is_image(place) or decoding.is_video(place) or images.is_animation_name(place) else place.name
+        stem = place.stem if _has_clip_suffix(place) else place.name
         if (place.parent / stem).is_dir():
             return place.parent / stem
         if not place.parent.is_dir():
             return None
-        fitting = [entry for entry in place.parent.glob(f"{glob.escape(stem)}.*") if _name_of(entry) == stem]
+        beside = filter(_has_clip_suffix, place.parent.glob(f"{glob.escape(stem)}.*"))
+        fitting = [entry for entry in beside if paths.clip_name(entry) == stem]
         return fitting[0] if len(fitting) == 1 else None
 
 
@@ -119,10 +112,5 @@ def _float_clips(folder: Path) -> list[Path]:
     return list(filter(has_floats, paths.list_folder(folder))) if folder.is_dir() else []
 
 
-def _name_of(clip: Path) -> str:
-    """The name of a clip without its suffix or cut. Folders have no suffix, even if their name has a dot."""
-    path = Path(paths.split_cut(os.fspath(clip))[0])
-    has_suffix = not path.is_dir() and (
-        is_float_file(path) or images.is_image(path) or decoding.is_video(path) or images.is_animation_name(path)
-    )
-    return path.stem if has_suffix else path.name
+def _has_clip_suffix(path: Path) -> bool:
+    return is_float_file(path) or images.is_image(path) or decoding.is_video(path) or images.is_animation_name(path)

@@ -430,8 +430,7 @@ def _openpose(folder: Path) -> Iterator[Part]:
     files: dict[str, Path | Callable[[], np.ndarray]] = {}
     for place, frames in keypoints.items():
         partner = _clip_of(place, folder, clips, several=len(keypoints) > 1)
-        name = partner.stem if partner.is_file() else partner.name
-        files |= _posed(name, partner, clips[partner], frames)
+        files |= _posed(paths.clip_name(partner), partner, clips[partner], frames)
     yield Part("", files, None, {"data.pairs": "sequences", "data.condition.pictures": "[openpose]"})
 
 
@@ -439,9 +438,7 @@ def _clip_of(place: Path, folder: Path, clips: Mapping[Path, list[Path]], *, sev
     """The folder of frames or the video that the keypoints in `place` belong to."""
     if place in clips:
         return place
-    fitting = [
-        clip for clip in clips if paths.comparable(clip.stem if clip.is_file() else clip.name) == paths.comparable(place.name)
-    ]
+    fitting = paths.by_clip_name(clips).get(paths.comparable(place.name), [])
     if len(clips) == 1 and not several:
         fitting = list(clips)
     if len(fitting) != 1:

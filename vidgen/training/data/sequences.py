@@ -521,23 +521,17 @@ def _by_name(where: Path, clips: Listed[Path]) -> dict[str, Path]:
     Raises:
         InputError: two videos have the same name.
     """
+    if list(clips) == [where]:
+        return {"": where}
     found: dict[str, Path] = {}
-    for path in clips:
-        name = names_of.comparable("" if path == where else path.stem if path.is_file() else path.name)
-        other = found.get(name)
-        if other is not None and other.is_file() == path.is_file():
-            raise InputError(
-                f"{names_of.display(where)}: {names_of.display(other.name)} and {names_of.display(path.name)} have the same name",
-                hint="rename one of them and its partners, which are matched by name without suffix",
-            )
-        if other is not None:
-            file, folder = (path, other) if path.is_file() else (other, path)
-            log.warning(
-                "%s: using %s, not the folder %s with the same name",
-                *map(names_of.display, (str(where), file.name, folder.name)),
-            )
-            path = file
-        found[name] = path
+    for name, twins in names_of.by_clip_name(clips).items():
+        found[name], *others = sorted(twins, key=Path.is_dir)
+        shown = [names_of.display(text) for text in (str(where), found[name].name, *(other.name for other in others))]
+        if others and found[name].is_dir() == others[0].is_dir():
+            hint = "rename one of them and its partners, which are matched by name without suffix"
+            raise InputError(f"{shown[0]}: {shown[1]} and {shown[2]} have the same name", hint=hint)
+        if others:
+            log.warning("%s: using %s, not the folder %s with the same name", *shown[:3])
     return found
 
 

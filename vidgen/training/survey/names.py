@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Literal, NamedTuple
 
+from vidgen.media.paths import clip_name
 from vidgen.media.stills import common_end, common_start
 from vidgen.training.data.layouts import SPLITS, words_of
 
@@ -117,7 +118,7 @@ def two_families(entries: Sequence[Path]) -> tuple[str, str] | None:
     """Return two patterns such as `*_GT.png` and `*_hazy.png`, if most entries come in twos whose names differ in that one word."""
     words_between: dict[tuple[str, str], dict[str, Path]] = {}
     for entry in entries:
-        stem = entry.stem if entry.is_file() else entry.name
+        stem = clip_name(entry)
         for word in _LETTERS.finditer(stem):
             words_between.setdefault((stem[: word.start()], stem[word.end() :]), {})[word[0]] = entry
     counts = Counter(tuple(sorted(words)) for words in words_between.values() if len(words) == 2)

@@ -140,7 +140,21 @@ def test_one_command_writes_the_table_over_the_prompts_that_all_models_have(tmp_
     assert main(["evaluate", "a", "--paper", "other"]) == 2
     assert not Path("other").exists()
     with pytest.raises(PartialFailure, match="could not be checked for b/b_hen"):
-        compare_models("a", "b", fail_if=["frame_diff>1"], consistency=False).enforce()
+        compare_models("b", "c", fail_if=["frame_diff>1"], consistency=False).enforce()
+
+
+def test_a_model_gains_nothing_by_writing_no_video_for_hard_prompts(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    for model, values in {"crashing": [95, 95, 95], "whole": [90, 90, 90, 60, 60]}.items():
+        for prompt, value in zip(("cat", "cow", "dog", "hen", "owl"), values, strict=False):
+            clip(value).save(Path(model, f"{prompt}.json"))
+    comparison = compare_models("crashing", "whole")
+    assert [(row.name, row.scores["steadiness"].mean, row.failed.mean) for row in comparison.rows] == [
+        ("whole", 78, 0),
+        ("crashing", 57, 0.4),
+    ]
+    with pytest.raises(PartialFailure, match="could not be checked for crashing/hen"):
+        replace(comparison, is_gated=True).enforce()
 
 
 @pytest.mark.long

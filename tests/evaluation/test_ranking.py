@@ -47,8 +47,8 @@ def test_the_videos_of_two_models_are_paired_by_their_subfolders() -> None:
     write_videos("one/color/cat/0.mp4 one/scene/cat/0.mp4 one/scene/dog/1.mp4 other/scene/cat/0.mkv other/scene/dog/1.mp4")
     Path("other/scene/dog/1.mp4").write_bytes(b"")
     comparison = compare_models("one", "other", fast=True, cache=None)
-    assert (list(comparison.scores.by_prompt), comparison.unpaired) == (["scene/cat/0", "scene/dog/1"], ["one/color/cat/0"])
-    assert comparison.scores.failures == {"other/scene/dog/1": "it cannot be read"}
+    assert list(comparison.scores.by_prompt) == ["color/cat/0", "scene/cat/0", "scene/dog/1"]
+    assert comparison.scores.failures == {"other/color cat": "it is missing", "other/scene/dog/1": "it cannot be read"}
     assert comparison.unreadable == ["other/scene/dog/1.mp4: the file is empty (0 bytes)"]
 
 
@@ -84,7 +84,9 @@ LONG_PROMPT = "A stylish woman walks down a Tokyo street, filled with warm glowi
         ("cat_seed1|cat_seed2|dog_seed1", "cat_seed3|dog_seed4", [(2, 1), (1, 1)]),
         ("cat_20250301_101500|cat_20250301_101600", "cat_20250302_101500", [(2, 1)]),
         (f"{LONG_PROMPT}-0|rain-0", f"{LONG_PROMPT[:50].replace(' ', '_')}_1740824100|rain_1740824200", [(1, 1), (1, 1)]),
-        ("clip_1|clip_2|clip_3", "clip_1|clip_2", [(1, 1), (1, 1)]),
+        ("clip_1|clip_2|clip_3", "clip_1|clip_2", [(1, 1), (1, 1), (1, 0)]),
+        ("cat|dog|cow|hen", "cat|dog", [(1, 1), (1, 1)]),
+        ("cat|dog|grey cow", "cat|dog|gray cow", [(1, 1), (1, 1)]),
         ("city_001|city_002|farm_001", "city_001|city_002|farm_001", [(1, 1)] * 3),
         ("a_cat|a_dog", "b_cow|b_hen", []),
     ],

@@ -171,7 +171,7 @@ def test_folders_are_ranked_and_compared_clip_by_clip(capsys):
     assert sorted(ranked, key=lambda name: -ranked[name]["steadiness"]) == list(ranked)
     assert main(["evaluate", "old", "--compare", "mine=new", "--json"]) == 0
     result = json.loads(capsys.readouterr().out)
-    assert (result["models"], result["unpaired"], result["lead"]["num_clips"]) == (["old", "mine"], ["new/ear"], 2)
+    assert (result["models"], result["failures"], result["lead"]["num_clips"]) == (["old", "mine"], {"old/ear": "it is missing"}, 3)
     assert result["lead"]["mean"] < -30
 
 

@@ -1,9 +1,9 @@
-"""Which of several models makes the better videos, over the prompts that all of them have."""
+"""Which of several models makes the better videos, over the prompts that all of them were given."""
 
 from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
-from itertools import combinations
+from itertools import chain, combinations
 from pathlib import Path
 from statistics import fmean
 from typing import Any, NamedTuple
@@ -254,6 +254,8 @@ class ModelComparison:
     def enforce(self, *, strict: bool = False) -> None:
         """`Report.enforce` for every video. A gate does not pass videos that were not measured."""
         ranking.enforce_all(self.reports, self.unreadable, strict=strict)
+        if self.is_gated and (missing := [clip.title for clip in self.clips if clip.is_missing]):
+            raise PartialFailure(f"the quality gate could not be checked for {few(missing)}, which the other models have")
         if self.is_gated and self.unpaired:
             hint = "to check every video, evaluate each folder by itself"
             raise PartialFailure(f"the quality gate could not be checked for {few(self.unpaired)}, without a partner", hint=hint)
@@ -281,7 +283,7 @@ def _reports(clips: Sequence[Clip], model: str) -> list[Report]:
 def compare_models(
     first: str | Path, second: str | Path, *others: str | Path, rank_by: str = STEADINESS, **options: Any
 ) -> ModelComparison:
-    """Measure the videos of the prompts that the folders of all models have; `options` are those of `evaluate`.
+    """Measure the videos of the prompts that all models were given; `options` are those of `evaluate`.
 
     The folders may instead all hold stored scores, with a JSON file for each clip; those take no options.
 
@@ -303,17 +305,17 @@ def compare_models(
         where = "both" if len(places) == 2 else "all of them"
         hint = f"give the videos of a clip the same name in {where}; to rank all videos instead, name each one"
         raise InputError(f"{' and '.join(map(printable, places))}: no video has the same name in {where}", hint=hint)
-    # A prompt with one video of each model goes by the first model's name for it.
-    paired = [
-        (Clip(model, prompt if max(map(len, group)) > 1 else group[0][0], name, None), folder[name])
-        for prompt, group in shared.items()
-        for model, folder, own in zip(names, folders, group, strict=True)
-        for name in own
-    ]
-    videos = dict.fromkeys(video for _, video in paired)
+    paired: list[tuple[Clip, Path | None]] = []
+    for prompt, group in shared.items():
+        title = prompt if max(map(len, group)) > 1 else next(chain(*group))  # without seeds, it goes by the name of a file
+        for model, folder, own in zip(names, folders, group, strict=True):
+            paired += [
+                (Clip(model, title, name, None, is_missing=not own), folder[name] if own else None) for name in own or [prompt]
+            ]
+    videos = dict.fromkeys(video for _, video in paired if video)
     known = {file: report for each in stored for file, report in each.items()}
     reports, unreadable = (known, []) if stored else ranking.measure_all(list(videos), ranking.options_for(rank_by, options))
-    clips = [clip._replace(report=reports.get(video)) for clip, video in paired]
+    clips = [clip._replace(report=video and reports.get(video)) for clip, video in paired]
     unpaired = [f"{name}/{clip}" for name, each in zip(names, folders, strict=True) for clip in each if each[clip] not in videos]
     return ModelComparison(names, clips, unpaired, unreadable, rank_by, is_gated, is_stored=bool(stored))
 

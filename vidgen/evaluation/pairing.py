@@ -32,11 +32,11 @@ Prompts = Mapping[str, str]
 
 
 def group_by_prompt(folders: Sequence[Collection[str]]) -> dict[str, list[list[str]]]:
-    """List the names of each folder for each prompt that all folders have. Several names are several seeds."""
+    """List the names of each folder for each prompt that all models were given. Several names are several seeds."""
     has_spaces = any(" " in name for names in folders for name in names)
     readings = (_with_cuts([_without_seeds(words, has_spaces=has_spaces) for words in each]) for each in _readings(folders))
     prompts = max(readings, key=lambda reading: len(_shared(reading)))
-    groups: dict[str, list[list[str]]] = {prompt: [[] for _ in folders] for prompt in _shared(prompts)}
+    groups: dict[str, list[list[str]]] = {prompt: [[] for _ in folders] for prompt in _given(prompts)}
     for index, folder in enumerate(prompts):
         for name, prompt in folder.items():
             if prompt in groups:
@@ -111,6 +111,19 @@ def _with_cuts(folders: Sequence[Prompts]) -> list[Prompts]:
         return {name: unique.get(prompt, prompt) for name, prompt in folder.items()}
 
     return list(map(cut, folders))
+
+
+def _given(folders: Sequence[Prompts]) -> list[str]:
+    """List the prompts that all folders have, and those at which a model has failed to write a video.
+
+    That is so if most of the other models have one. But a model that lacks half of those prompts was given only a part of them,
+    and one that has a prompt of its own may only have spelled it differently.
+    """
+    owned = [dict.fromkeys(folder.values()) for folder in folders]
+    counts = Counter(prompt for own in owned for prompt in own)
+    usual = [prompt for prompt, count in counts.items() if 2 * count >= len(folders)]
+    excused = [own for own in owned if 1 in map(counts.get, own) or 2 * len(own) <= len(usual)]
+    return [prompt for prompt in usual if all(prompt in own for own in excused)] if _shared(folders) else []
 
 
 def _shared(folders: Sequence[Prompts]) -> list[str]:

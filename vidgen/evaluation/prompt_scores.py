@@ -37,12 +37,13 @@ _NOT_MEASURED = "not measured"
 
 
 class Clip(NamedTuple):
-    """A video of a model for a prompt; it has no report if it cannot be read."""
+    """A video of a model for a prompt; it has no report if it is missing or cannot be read."""
 
     model: str
     prompt: str
     name: str
     report: Report | None
+    is_missing: bool = False
 
     @property
     def title(self) -> str:
@@ -162,7 +163,7 @@ class PromptScores:
 
     def _failure(self, clip: Clip) -> str | None:
         if clip.report is None:
-            return "it cannot be read"
+            return "it is missing" if clip.is_missing else "it cannot be read"
         rivals = [each for each in self.by_prompt[clip.prompt] if each.report]
         usual = min(self._usual_seconds[clip.model], max(each.seconds or 0 for each in rivals))
         if (clip.seconds or 0) < MIN_LENGTH_SHARE * usual:

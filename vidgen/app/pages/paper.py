@@ -225,7 +225,7 @@ def _meanings(comparison: ModelComparison) -> Iterator[str]:
     if DECAY_ONSET in keys:
         yield f"A clip without decay counts with an onset of {_span(comparison.scores.lengths[:1])} s."
     if count := len(comparison.scores.failures):
-        yield f"A clip that fails, such as a blank, still or unreadable one, counts with the worst scores ({count} in all)."
+        yield f"A missing, unreadable, blank or otherwise failed clip counts with the worst scores ({count} in all)."
     if MOTION_LOSS in keys:
         yield "Motion loss compares the end with the start, and is negative for a gain."
     if titles := [title for kind, title in _KINDS.items() if kind in comparison.rows[0].findings]:

@@ -47,13 +47,13 @@ from rendered_scores import MINUTE, RenderedDrive, graded_look, motion_scores, p
 from street_drives import DRIVES
 from street_hd_videos import Video, video_of
 from street_scores import Measured, car_likeness, objects_found
+from transients import TransientContent, transient_content
 
 import vidgen
 from vidgen.data import drives as generated
 from vidgen.data.rendered.shots import GeneratedShot
 from vidgen.evaluation.look import look_tokens
 from vidgen.evaluation.metrics.identity import patch_features
-from vidgen.evaluation.metrics.transients import TransientContent, transient_content
 from vidgen.media import images
 from vidgen.media.imaging.conditions import resize_labels
 from vidgen.media.label_names import nearest_classes

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from vidgen.evaluation.metrics.transients import transient_content
+from tools.benchmarks.transients import transient_content
 
 ROWS, COLUMNS = 10, 20
 

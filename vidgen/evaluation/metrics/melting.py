@@ -25,7 +25,6 @@ import numpy as np
 from vidgen.evaluation.metrics.consistency import PATCH_PIXELS
 from vidgen.evaluation.metrics.detectors.cues import MAX_SPEED
 from vidgen.evaluation.metrics.patches import PatchFeatures
-from vidgen.evaluation.metrics.transients import distances_nearby
 from vidgen.media.imaging.motion import warp
 
 FLOW_SLACK_PIXELS = 2
@@ -51,6 +50,8 @@ CROP_PATCHES = 8
 MIN_CROP_PIXELS = 72
 _CROP_SIZE = (PATCH_PIXELS * CROP_PATCHES,) * 2
 """At which DINOv2 sees a crop."""
+REACH = (3, 6)
+"""Rows and columns of patches by which a thing may move between two views."""
 BLOCK_STEPS = 30
 STEPS_PER_LOOK = 4
 """DINOv2 looks at one suspect for so many steps, the most suspicious of each block. That bounds its share of the time."""
@@ -304,3 +305,12 @@ def _excess(distances: np.ndarray, patches: np.ndarray) -> float:
     own = distances * patches
     means = (own[:-1, :-1] + own[:-1, 1:] + own[1:, :-1] + own[1:, 1:]) / 4
     return float(means.max() - np.median(distances))
+
+
+def distances_nearby(features: np.ndarray, others: np.ndarray) -> np.ndarray:
+    """Return each patch's cosine distance [rows,columns] to the most similar patch within `REACH` in another frame."""
+    rows, columns, channels = features.shape
+    places = np.indices((rows, columns)).reshape(2, -1).T
+    is_near = (np.abs(places[:, None] - places) <= REACH).all(axis=2)
+    distances = 1 - features.reshape(-1, channels) @ others.reshape(-1, channels).T
+    return np.where(is_near, distances, 1.0).min(axis=1).reshape(rows, columns)

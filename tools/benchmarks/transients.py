@@ -10,14 +10,13 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
+from vidgen.evaluation.metrics.melting import distances_nearby
+
 GAP_FRAMES = 2
 """How far before and after a frame its patches are looked for."""
-REACH = (3, 6)
-"""Rows and columns of patches by which a thing may move in that time."""
 SIDE_COLUMNS = 3
 """Of patches at the left and at the right, where things pass too quickly to be seen twice."""
 NUM_WORST_FRAMES = 3
-_UNRELATED = 1.0
 
 
 class TransientContent(NamedTuple):
@@ -57,12 +56,3 @@ def transient_content(features: Sequence[np.ndarray]) -> TransientContent:
     maps[..., :SIDE_COLUMNS] = 0
     maps[..., -SIDE_COLUMNS:] = 0
     return TransientContent(maps)
-
-
-def distances_nearby(features: np.ndarray, others: np.ndarray) -> np.ndarray:
-    """Return each patch's cosine distance [rows,columns] to the most similar patch within `REACH` in another frame."""
-    rows, columns, channels = features.shape
-    places = np.indices((rows, columns)).reshape(2, -1).T
-    is_near = (np.abs(places[:, None] - places) <= REACH).all(axis=2)
-    distances = 1 - features.reshape(-1, channels) @ others.reshape(-1, channels).T
-    return np.where(is_near, distances, _UNRELATED).min(axis=1).reshape(rows, columns)

@@ -15,8 +15,9 @@ from flow.errors import FlowError
 from vidgen.app.cli import main
 from vidgen.app.commands import evaluate as command
 from vidgen.errors import ConfigError, InputError, OutputError
+from vidgen.evaluation.catalog import list_metrics
 from vidgen.evaluation.inputs import common_size
-from vidgen.evaluation.measure import evaluate, list_metrics
+from vidgen.evaluation.measure import evaluate
 from vidgen.evaluation.metrics import motion, temporal
 from vidgen.evaluation.report import read_reports
 from vidgen.media.frames import open_sink, open_source

@@ -19,8 +19,9 @@ from vidgen.app.cli import main
 from vidgen.app.commands import evaluate as command
 from vidgen.errors import CheckpointError, ConfigError, InputError
 from vidgen.evaluation import report
+from vidgen.evaluation.catalog import WEIGHTS
 from vidgen.evaluation.metrics.backbones import empty
-from vidgen.evaluation.networks import WEIGHTS, WeightsFile, load_networks
+from vidgen.evaluation.networks import WeightsFile, load_networks
 from vidgen.media.images import write_png
 
 ORDER = "psnr,dup_frames,pairs"

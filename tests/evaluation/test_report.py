@@ -9,9 +9,9 @@ import pytest
 
 from vidgen.errors import ConfigError, InputError, PartialFailure, QualityGateError
 from vidgen.evaluation import report
+from vidgen.evaluation.catalog import WEIGHTS
 from vidgen.evaluation.compare import compare_reports, rank
 from vidgen.evaluation.metrics.score import METRICS, Need, Score
-from vidgen.evaluation.networks import WEIGHTS
 from vidgen.evaluation.report import Gate, MetricValue, Provenance, Report, Verdict
 
 PROVENANCE = Provenance(

@@ -89,11 +89,8 @@ def evaluate_classes(generated: Path, real: Path, files: Mapping[str, WeightsFil
     }
     if networks.inception is not None:
         mean, deviation = inception_score(networks.inception.probabilities(other_deep)[order])
-        statistics = GaussianStatistics(), GaussianStatistics()
-        for one, vectors in zip(statistics, (other_deep, deep), strict=True):
-            one.add(vectors)
         scores["inception_score"] = {"mean": round(mean, 3), "deviation": round(deviation, 3)}
-        scores["fid"] = round(frechet_distance(*statistics), 3)
+        scores["fid"] = round(frechet_distance(GaussianStatistics.of(other_deep), GaussianStatistics.of(deep)), 3)
     return {**scores, "networks": {name: file.sha256 for name, file in used.items()}}
 
 

@@ -43,9 +43,7 @@ def look_tokens(frames: Iterable[np.ndarray]) -> Tensor:
 
 def look_distance(tokens: Tensor, real_tokens: Tensor) -> float:
     """Return the look distance between two sets of `look_tokens`."""
-    ours, real = GaussianStatistics(), GaussianStatistics()
-    ours.add(tokens)
-    real.add(real_tokens)
+    ours, real = GaussianStatistics.of(tokens), GaussianStatistics.of(real_tokens)
     return look_distance_of_moments(ours.mean, ours.covariance, real.mean, real.covariance)
 
 

@@ -24,7 +24,6 @@ from flow.engines import create_engine
 from vidgen.errors import ConfigError
 from vidgen.evaluation.ahead import Ahead, look_ahead, workers
 from vidgen.evaluation.catalog import DOWNLOADING_METRICS, WEIGHTS, missing_inputs, named_metrics
-from vidgen.evaluation.catalog import list_metrics as list_metrics
 from vidgen.evaluation.colorization import ColorizationMeter
 from vidgen.evaluation.compare import compare_reports, rank
 from vidgen.evaluation.findings import Finder

@@ -13,8 +13,7 @@ import torch
 from torch import Tensor
 
 from vidgen.errors import CheckpointError, ConfigError, MissingExtraError, install_hint
-from vidgen.evaluation.catalog import WEIGHTS as WEIGHTS
-from vidgen.evaluation.catalog import PublishedWeights as PublishedWeights
+from vidgen.evaluation.catalog import WEIGHTS
 from vidgen.evaluation.keeping import kept
 from vidgen.evaluation.metrics.backbones import (
     ClipTransformer,

@@ -51,7 +51,7 @@ class Options:
         segmenter_range: range of its input: "unit" (0..1), "signed" (-1..1) or "imagenet".
         segmenter_classes: the label class that each of its classes stands for, if they are not the same.
         labels: meaning of label values: "ids" (class numbers, 255 is ignored), a known table, palette:NAME, or a table file.
-        weights: files of published networks, by the names of `vidgen.evaluation.networks.WEIGHTS`.
+        weights: files of published networks, by the names of `vidgen.evaluation.catalog.WEIGHTS`.
         allow_trim: stop with the shortest input instead of raising an error for different lengths.
         allow_truncated: use the readable frames of a video that ends in the middle of its data.
         cache: folder for the motion of the reference, or None.

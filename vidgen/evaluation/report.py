@@ -29,13 +29,13 @@ from pydantic import (
     PositiveInt,
     PrivateAttr,
     SerializerFunctionWrapHandler,
-    ValidationError,
     WithJsonSchema,
     model_serializer,
     model_validator,
 )
 
 from vidgen.errors import ConfigError, InputError, PartialFailure, QualityGateError, printable
+from vidgen.evaluation.documents import check_version, read_json, validated
 from vidgen.evaluation.kinds import DRIFT, KINDS, Severity
 from vidgen.evaluation.metrics.score import (
     FIDELITY_SCORES,
@@ -50,7 +50,7 @@ from vidgen.evaluation.metrics.score import (
 )
 from vidgen.media import paths
 from vidgen.media.tables import to_csv
-from vidgen.system import durable, file_types
+from vidgen.system import durable
 
 SCHEMA_VERSION = 1
 SCHEMA_FILE = Path(__file__).with_name("scores.schema.json")
@@ -658,6 +658,11 @@ def aligned(rows: Sequence[Sequence[str]]) -> list[str]:
     return ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
 
 
+def counted(count: int, noun: str) -> str:
+    """Such as "1 frame" or "2 frames"."""
+    return f"{count} {noun}{'' if count == 1 else 's'}"
+
+
 def _text(value: float | None) -> str:
     return "-" if value is None else f"{value:.6g}"
 
@@ -727,17 +732,8 @@ def read_reports(path: Path) -> dict[str | None, Report]:
         InputError: the file is missing, or was not written by `Report.save` or `vidgen evaluate --json`; the message names the
             first key that is wrong.
     """
-    paths.check_file(path)
     name = paths.display(path)
-    if path.stat().st_size > MAX_FILE_BYTES:
-        raise InputError(f"{name}: has {path.stat().st_size >> 20} MiB; files of scores have at most {MAX_FILE_BYTES >> 20}")
-    try:
-        document = json.loads(path.read_bytes())
-    except (ValueError, RecursionError) as error:
-        kind = file_types.other_kind(path, "a JSON file")
-        if kind is not None:
-            raise InputError(f"{name}: is {kind}; expected scores (the JSON of an evaluation) or a run folder") from error
-        raise InputError(f"{name}: is not valid JSON ({error})") from error
+    document = read_json(path, MAX_FILE_BYTES, "scores (the JSON of an evaluation) or a run folder")
     if not isinstance(document, dict):
         raise InputError(f"{name}: has a {type(document).__name__} instead of scores")
     parts: dict[str | None, Any] = document
@@ -776,17 +772,8 @@ def validate(document: Mapping[str, Any], where: str) -> Report:
     Raises:
         InputError: they are not a report; the message names the first key that is wrong.
     """
-    version = document.get("schema_version")
-    if version != SCHEMA_VERSION or isinstance(version, bool):
-        raise InputError(f"{where}: schema_version: got {str(version)[:40]!r}, but this version reads {SCHEMA_VERSION}")
-    try:
-        return Report.model_validate(document)
-    except ValidationError as error:
-        first = error.errors(include_url=False)[0]
-        key = ".".join(map(str, first["loc"])) or "the whole"
-        raise InputError(f"{where}: not scores of vidgen evaluate: {key[:200]}: {first['msg']}") from error
-    except (OverflowError, RecursionError) as error:
-        raise InputError(f"{where}: not scores of vidgen evaluate: {error}") from error
+    check_version(document, SCHEMA_VERSION, where)
+    return validated(Report, document, f"{where}: not scores of vidgen evaluate")
 
 
 def json_schema() -> dict[str, Any]:

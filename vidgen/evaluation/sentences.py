@@ -8,7 +8,7 @@ from vidgen.errors import printable
 from vidgen.evaluation.kinds import DRIFT, KINDS, OBJECT_CHANGE
 from vidgen.evaluation.metrics.drift import DECAYED, MIN_VIDEO_SECONDS
 from vidgen.evaluation.ranking import VideoRanking, short_names
-from vidgen.evaluation.report import ENDS_UNLIKE_START, STEADINESS, Finding, Inspection, Report
+from vidgen.evaluation.report import ENDS_UNLIKE_START, STEADINESS, Finding, Inspection, Report, counted
 from vidgen.evaluation.severity import MODERATE, are_slight, counts_in_steadiness, is_low, is_noise
 from vidgen.system.platforms import quoted
 
@@ -53,12 +53,12 @@ def answer(report: Report) -> list[str]:
 
 def _answer_on_maps(report: Report) -> list[str]:
     groups = report.grouped_findings()
-    maps = _counted(report.provenance.num_frames, "map")
+    maps = counted(report.provenance.num_frames, "map")
     if report.reasons:
         conclusion = f"Do not trust these scores: {'; '.join(report.reasons)}."
     elif report.findings:
         verdict = "Mostly steady" if are_slight(report.findings) else "Not steady"
-        conclusion = f"{verdict}: {_counted(len(report.findings), 'finding')} in {maps}."
+        conclusion = f"{verdict}: {counted(len(report.findings), 'finding')} in {maps}."
     else:
         conclusion = f"No flicker found in {maps}." if report.provenance.flow else f"Finding flicker in {maps} needs their footage."
     lines = [(f"{printable(first.clip)}: " if first.clip else "") + sentence(first, len(others)) for first, *others in groups]
@@ -106,12 +106,12 @@ def sentence(finding: Finding, num_others: int = 0) -> str:
     what = finding.title
     num_frames = round(finding.amount) if finding.unit == "frames" else finding.num_frames  # one of a GIF stands for several
     if finding.kind in KINDS:  # a later version may have more
-        frames = _counted(num_frames, "frame")
+        frames = counted(num_frames, "frame")
         what = KINDS[finding.kind].sentence.format(where=_where(finding), amount=max(finding.amount, 0), frames=frames)
     when = f"at {_time(finding.worst)}"
     if num_frames > 1:
         when = f"{_time(finding.start)} to {_time(finding.end)}" + ("" if finding.unit == "frames" else f", worst {when}")
-    again = f"; {_counted(num_others, 'more time')}" if num_others else ""
+    again = f"; {counted(num_others, 'more time')}" if num_others else ""
     overall = "" if finding.overall is None else f"; {finding.overall:.1f} over the whole video"
     return f"{what} ({finding.severity}; {when}{again}{overall})."
 
@@ -126,7 +126,7 @@ def _object_sentence(finding: Finding, num_others: int) -> str:
 def _drift_sentence(finding: Finding, num_others: int) -> str:
     *others, last = finding.changes or ["its look changes"]
     how = " and ".join(filter(None, [", ".join(others), last]))
-    again = f"; {_counted(num_others, 'more shot')}" if num_others else ""
+    again = f"; {counted(num_others, 'more shot')}" if num_others else ""
     what = KINDS[DRIFT].sentence.format(start=_time(finding.start), how=how)
     return printable(f"{what} ({finding.severity}; worst at {_time(finding.worst)}{again}).")
 
@@ -141,7 +141,7 @@ def _kept_looks(report: Report) -> list[str]:
 
 def _conclusion(report: Report, inspection: Inspection) -> str:
     num_frames = report.provenance.num_frames
-    length = f"{_counted(num_frames, 'frame')} ({_time(inspection.duration or num_frames / inspection.frame_rate)})"
+    length = f"{counted(num_frames, 'frame')} ({_time(inspection.duration or num_frames / inspection.frame_rate)})"
     score = "" if report.steadiness is None else _score("Steadiness", report.steadiness, inspection.steadiness_cause)
     if inspection.withheld is not None:
         score = f" No steadiness score, since {inspection.withheld}."
@@ -155,7 +155,7 @@ def _conclusion(report: Report, inspection: Inspection) -> str:
     elif report.drift is not None:
         score += f" Drift {report.drift:.0f}, where {DECAYED:.0f} or more suggests decay."
     if report.findings:
-        return f"{_verdict_on_findings(report)}: {_counted(len(report.findings), 'finding')} in {length}.{score}"
+        return f"{_verdict_on_findings(report)}: {counted(len(report.findings), 'finding')} in {length}.{score}"
     if not report.is_judged:
         return f"Cannot tell from {length}.{score}"
     if is_low(report.steadiness):
@@ -238,7 +238,3 @@ def _where(finding: Finding) -> str:
 def _time(seconds: float) -> str:
     minutes, rest = divmod(round(seconds, 1), 60)
     return f"{minutes:.0f}:{rest:04.1f}" if minutes else f"{rest:.1f} s"
-
-
-def _counted(count: int, noun: str) -> str:
-    return f"{count} {noun}{'' if count == 1 else 's'}"

@@ -4,6 +4,7 @@ from pathlib import Path
 
 from vidgen.errors import InputError, printable
 from vidgen.evaluation.copies import without_copies
+from vidgen.evaluation.documents import json_files_below
 from vidgen.evaluation.report import Report, read_reports
 from vidgen.media.frames import list_sources
 
@@ -13,7 +14,7 @@ def holds_scores(place: str | Path) -> bool:
     try:
         list_sources(place)
     except InputError:
-        return Path(place).is_dir() and bool(_files_in(Path(place)))
+        return Path(place).is_dir() and bool(json_files_below(Path(place)))
     return False
 
 
@@ -24,7 +25,7 @@ def read_scores(folder: Path) -> dict[Path, Report]:
         InputError: a file has no steadiness and findings of one video.
     """
     reports = {}
-    for file in _files_in(folder):
+    for file in json_files_below(folder):
         report = read_reports(file).get(None)
         if report is None or report.inspection is None:
             hint = "write the scores with `out`, and without `metrics`"
@@ -35,8 +36,3 @@ def read_scores(folder: Path) -> dict[Path, Report]:
         return len({reports[file].provenance.content_sha256.get("output", file) for file in files}) == 1
 
     return {file: reports[file] for file in without_copies(list(reports), show_the_same)}
-
-
-def _files_in(folder: Path) -> list[Path]:
-    files = folder.rglob("*.json")
-    return sorted(file for file in files if not any(part.startswith(".") for part in file.relative_to(folder).parts))

@@ -12,11 +12,11 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, Literal
 
-from pydantic import BaseModel, ConfigDict, Field, FiniteFloat, NonNegativeInt, PositiveInt, ValidationError, model_validator
+from pydantic import BaseModel, ConfigDict, Field, FiniteFloat, NonNegativeInt, PositiveInt, model_validator
 
 from vidgen.errors import InputError
+from vidgen.evaluation.documents import check_version, json_files_below, read_json, validated
 from vidgen.media import paths
-from vidgen.system import file_types
 
 Kind = Literal["paired", "unpaired", "preference"]
 Role = Literal["real", "generated", "check"]
@@ -191,29 +191,13 @@ def read_answers(path: Path) -> Answers:
         InputError: it is missing, damaged or another kind of file; the message names the first key that is wrong.
     """
     name = paths.display(path)
-    content = paths.read_bounded(path, MAX_FILE_BYTES)
-    try:
-        document = json.loads(content)
-    except (ValueError, RecursionError) as error:
-        kind = file_types.other_kind(path, "a JSON file")
-        what = f"is {kind}" if kind else f"is not valid JSON ({error})"
-        raise InputError(f"{name}: {what}; expected the answers that were downloaded from the page of a study") from error
+    document = read_json(path, MAX_FILE_BYTES, "the answers that were downloaded from the page of a study")
     if not isinstance(document, dict) or not isinstance(document.get("study"), dict) or "trials" not in document:
         raise InputError(f"{name}: has no answers to a study; expected the file that was downloaded from its page")
-    version = document.get("schema_version")
-    if version != SCHEMA_VERSION or isinstance(version, bool):
-        raise InputError(f"{name}: schema_version: got {str(version)[:40]!r}, but this version reads {SCHEMA_VERSION}")
+    check_version(document, SCHEMA_VERSION, name)
     if document["study"].get("id") != _digest(document["study"]):
         raise InputError(f"{name}: its study definition is damaged, or was changed after its page was written")
-    try:
-        return Answers.model_validate(document)
-    except ValidationError as error:
-        first = error.errors(include_url=False)[0]
-        key = ".".join(map(str, first["loc"]))
-        text = first["msg"].removeprefix("Value error, ")
-        raise InputError(f"{name}: not a valid file of study answers: {f'{key[:200]}: ' if key else ''}{text}") from error
-    except (OverflowError, RecursionError) as error:
-        raise InputError(f"{name}: not a valid file of study answers: {error}") from error
+    return validated(Answers, document, f"{name}: not a valid file of study answers")
 
 
 def json_files(path: Path) -> list[Path]:
@@ -222,9 +206,7 @@ def json_files(path: Path) -> list[Path]:
     Raises:
         InputError: the folder has none.
     """
-    if not path.is_dir():
-        return [path]
-    found = sorted((entry for entry in path.rglob("[!.]*.json") if entry.is_file()), key=paths.natural_key)
+    found = json_files_below(path) if path.is_dir() else [path]
     if not found:
         raise InputError(f"{paths.display(path)}: has no .json files")
     return found

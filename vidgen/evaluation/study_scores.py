@@ -12,7 +12,7 @@ from vidgen.errors import InputError
 from vidgen.evaluation.compare import distance_from_best
 from vidgen.evaluation.metrics import perception
 from vidgen.evaluation.metrics.score import METRICS, base_of, metric_of
-from vidgen.evaluation.report import Report, read_reports
+from vidgen.evaluation.report import Report, aligned, counted, read_reports
 from vidgen.evaluation.study import Answers, Kind, Method, Study, json_files
 from vidgen.media import paths
 from vidgen.media.tables import to_csv
@@ -99,11 +99,11 @@ class Result:
     def table(self) -> str:
         """The result as text."""
         lines = [
-            f"{self.title} ({self.kind}): {_count(self.num_participants, 'participant')}, {_count(self.num_answers, 'answer')}"
+            f"{self.title} ({self.kind}): {counted(self.num_participants, 'participant')}, {counted(self.num_answers, 'answer')}"
         ]
         lines += [
             f"excluded: participant {paths.display(item.participant)} ({item.file}) failed {item.failed_checks} of "
-            f"{_count(item.num_checks, 'attention check')}"
+            f"{counted(item.num_checks, 'attention check')}"
             for item in self.excluded
         ]
         if self.methods:
@@ -153,7 +153,7 @@ class Result:
         if found is None:
             return "agreement between people: no question was answered by two people"
         kappa = "undefined, since all answers are the same" if found.kappa is None else f"{found.kappa:.3f}"
-        questions = _count(found.num_questions, "question")
+        questions = counted(found.num_questions, "question")
         return f"agreement between people: {found.pairwise:.1%} of pairs, Fleiss' kappa {kappa} ({questions})"
 
 
@@ -182,10 +182,8 @@ def score(
         else:
             people[item.participant] = item
     if not people:
-        raise InputError(
-            f"no participant is left: {_count(len(excluded), 'participant')} failed more than {max_failed_checks} attention checks",
-            hint="use `max_failed_checks` to allow some",
-        )
+        cause = f"{counted(len(excluded), 'participant')} failed more than {max_failed_checks} attention checks"
+        raise InputError(f"no participant is left: {cause}", hint="use `max_failed_checks` to allow some")
     if not study.checks:
         remarks.append("the study has no attention checks, so nobody was excluded")
     if hurried := sorted(name for name, item in people.items() if _is_hurried(item)):
@@ -194,7 +192,7 @@ def score(
             + ", ".join(map(paths.display, hurried))
         )
     if len(people) < 5:
-        remarks.append(f"{_count(len(people), 'participant')}: the intervals say little about other people")
+        remarks.append(f"{counted(len(people), 'participant')}: the intervals say little about other people")
     table = _Table.of(study, people)
     measured = read_scores(study, scores)
     correlations = _correlations(study, table, measured, seed) if scores else {}
@@ -476,10 +474,6 @@ def _association_of(
 # --- words ----------------------------------------------------------------------------------------------------------------
 
 
-def _count(number: int, what: str) -> str:
-    return f"{number} {what}{'' if number == 1 else 's'}"
-
-
 def _spread(rate: perception.Rate) -> str:
     return f"{100 * rate.value:.1f} % ± {100 * rate.deviation:.1f}"
 
@@ -507,6 +501,4 @@ def _association(item: Association) -> tuple[str, ...]:
 
 
 def _columns(rows: Iterable[Sequence[str]]) -> list[str]:
-    listed = [tuple(map(paths.display, row)) for row in rows]
-    widths = [max(map(len, column)) for column in zip(*listed, strict=True)]
-    return ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in listed]
+    return aligned([tuple(map(paths.display, row)) for row in rows])

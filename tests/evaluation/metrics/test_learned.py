@@ -7,6 +7,7 @@ import torch
 from scipy import linalg
 from torch import Tensor
 
+from vidgen.evaluation.inputs import as_tensor
 from vidgen.evaluation.metrics import learned, temporal
 from vidgen.evaluation.metrics.distribution import squared_mmd
 from vidgen.evaluation.metrics.learned import FeatureSample, MetricNetworks, NetworkMeter, SetMeter
@@ -41,7 +42,7 @@ def measured(
     rows = []
     for index, pixels in enumerate(video(output)):
         now = {"output": pixels} | ({} if target is None else {"target": video(target)[index]})
-        rows.append(meter.add(Frames(**{name: learned.as_frame(frame) for name, frame in now.items()}, pixels=now)))
+        rows.append(meter.add(Frames(**{name: as_tensor(frame) for name, frame in now.items()}, pixels=now)))
     return temporal.columns_of(rows)
 
 

@@ -7,7 +7,6 @@ nor the machine changes it.
 import math
 import zlib
 from collections import deque
-from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 import cv2
@@ -16,7 +15,7 @@ import torch
 from torch import Tensor
 
 from vidgen.evaluation.metrics.quality import NATURAL_SCENE_BLOCK, luma, natural_scene_features, shrink
-from vidgen.evaluation.metrics.score import Score
+from vidgen.evaluation.metrics.score import Score, known_mean
 
 PATCH = 7
 PATCHES_PER_FRAME = 128
@@ -167,6 +166,13 @@ class GaussianStatistics:
     mean: np.ndarray = field(default_factory=lambda: np.zeros(0))
     _scatter: np.ndarray = field(default_factory=lambda: np.zeros((0, 0)))
 
+    @classmethod
+    def of(cls, features: Tensor) -> GaussianStatistics:
+        """Those of a single batch [N,D]."""
+        statistics = cls()
+        statistics.add(features)
+        return statistics
+
     def add(self, features: Tensor) -> None:
         """Add [N,D]; rows that are not finite are left out."""
         rows = features.detach().double().cpu().numpy()
@@ -310,11 +316,11 @@ class DistributionSample:
     def scores(self, reference: DistributionSample) -> dict[str, Score]:
         """Distances from `reference`."""
         levels = self.patches.distances(reference.patches)
-        scores = {"swd": Score.of(_mean(levels), self.patches.count, reason="frames are smaller than a patch of 7 pixels")}
+        scores = {"swd": Score.of(known_mean(levels), self.patches.count, reason="frames are smaller than a patch of 7 pixels")}
         scores |= {f"swd/{2**level}": Score(value, self.patches.count) for level, value in enumerate(levels)}
         still = "the reference set has no three consecutive frames; give videos, or a folder of folders of frames"
         in_time = self.patches_in_time.distances(reference.patches_in_time)
-        scores["swd_t"] = Score.of(_mean(in_time), self.patches_in_time.count, reason=still)
+        scores["swd_t"] = Score.of(known_mean(in_time), self.patches_in_time.count, reason=still)
         blocks = min(self.scenes.count, reference.scenes.count)
         if blocks < MIN_NATURAL_SCENE_BLOCKS:
             side = NATURAL_SCENE_BLOCK
@@ -324,7 +330,3 @@ class DistributionSample:
             scores["niqe_ref"] = Score.of(gaussian_separation(self.scenes, reference.scenes), self.scenes.count)
         scores["color_distance"] = Score.of(self.colors.distance(reference.colors), self.colors.num_frames)
         return scores
-
-
-def _mean(values: Sequence[float]) -> float:
-    return sum(values) / len(values) if values else math.nan

@@ -11,19 +11,19 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
+from vidgen.evaluation.inputs import as_tensor
 from vidgen.evaluation.metrics.backbones import I3D_SIDE, ClipTransformer, Dists, FidInception, I3d, Lpips, SifidInception
 from vidgen.evaluation.metrics.distribution import GaussianStatistics, frechet_distance, kernel_distance
+from vidgen.evaluation.metrics.features import MIN_SIDE, TOO_SMALL
 from vidgen.evaluation.metrics.score import Score
 from vidgen.evaluation.metrics.temporal import Columns, Frames, Meter, key_of, mean_score, uncropped
 
-MIN_SIDE = 32
 CLIP_FRAMES = 16
 CONSISTENCY_STRIDES = (1, 2, 5, 10, 20)
 FRECHET_SAMPLES = 2048
 KERNEL_FRAMES, KERNEL_CLIPS = 64, 64
 MAX_MEMBERS = 8192
 I3D_STATE_DICT = "i3d_pretrained_400.pt"
-TOO_SMALL = f"needs frames of at least {MIN_SIDE} pixels on the shorter side"
 
 
 @dataclass
@@ -58,11 +58,6 @@ class MetricNetworks:
         return None
 
 
-def as_frame(pixels: np.ndarray) -> Tensor:
-    """uint8 [H,W,3] as float32 [1,3,H,W] in 0..1."""
-    return torch.from_numpy(np.ascontiguousarray(pixels.transpose(2, 0, 1)))[None].float() / 255
-
-
 @dataclass
 class NetworkMeter(Meter):
     """Per-frame scores: similarity to the target, and of frames to each other.
@@ -94,7 +89,7 @@ class NetworkMeter(Meter):
                 row["sifid"] = single_image_distance(self.networks.sifid, pixels["output"], pixels["target"])
         for name, embed in (("clip_consistency", self.networks.clip), ("dino_consistency", self.networks.dino)):
             if embed is not None and name in self.chosen:
-                row |= self._consistency(name, F.normalize(embed(as_frame(pixels["output"])), dim=1))
+                row |= self._consistency(name, F.normalize(embed(as_tensor(pixels["output"])), dim=1))
         return row
 
     def _perceptual(self, output: Tensor, target: Tensor) -> dict[str, float]:
@@ -129,20 +124,16 @@ def single_image_distance(network: SifidInception, first: np.ndarray, second: np
     """Fréchet distance between the features at all positions of two images uint8 [H,W,3]; NaN if one is too small."""
     if min(*first.shape[:2], *second.shape[:2]) < MIN_SIDE:
         return math.nan
-    statistics = []
-    for pixels in (first, second):
-        statistics.append(GaussianStatistics())
-        statistics[-1].add(network(as_frame(pixels)))
-    return frechet_distance(*statistics)
+    return frechet_distance(*(GaussianStatistics.of(network(as_tensor(pixels))) for pixels in (first, second)))
 
 
 def network_scores(columns: Columns, networks: MetricNetworks) -> dict[str, Score]:
     """The scores that follow from the rows of `NetworkMeter`."""
     scores: dict[str, Score] = {}
     length = max(map(len, columns.values()), default=0)
-    for name, weights in (("lpips", "lpips"), ("dists", "dists"), ("sifid", "sifid")):
+    for name in ("lpips", "dists", "sifid"):
         if name in columns:
-            scores[name] = mean_score(columns, name, TOO_SMALL).noted(networks.note(weights))
+            scores[name] = mean_score(columns, name, TOO_SMALL).noted(networks.note(name))
     if "tlp" in columns:
         short = f"needs at least 2 frames, got {length}" if length < 2 else TOO_SMALL
         scores["tlp"] = mean_score(columns, "tlp", short, span=1).noted(networks.note("lpips"))
@@ -229,7 +220,7 @@ class SetMeter:
 
     def add(self, pixels: np.ndarray) -> None:
         """Add a frame, uint8 [H,W,3]."""
-        frame, key = as_frame(pixels), key_of(pixels)
+        frame, key = as_tensor(pixels), key_of(pixels)
         if self.networks.inception is not None and self._index % self._every == 0:
             self.frames.add(self.networks.inception((frame * 255).round()), key)
         self._index += 1

@@ -6,8 +6,9 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from vidgen.evaluation.intervals import CONFIDENCE
+
 NUM_RESAMPLES = 2000
-CONFIDENCE = 0.95
 MIN_CORRELATED = 4
 _TAILS = 50 * (1 - CONFIDENCE), 50 * (1 + CONFIDENCE)
 _MAX_STEPS, _TOLERANCE = 10_000, 1e-9
@@ -170,8 +171,7 @@ def correlation(first: Sequence[float] | np.ndarray, second: Sequence[float] | n
 
 
 def _pearson(first: np.ndarray, second: np.ndarray) -> float:
-    one, two = first - first.mean(), second - second.mean()
-    return float((one @ two) / math.sqrt((one @ one) * (two @ two)))
+    return float(np.corrcoef(first, second)[0, 1])
 
 
 def ranks(values: np.ndarray) -> np.ndarray:

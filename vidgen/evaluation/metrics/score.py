@@ -1,6 +1,7 @@
 """A measured value, or the reason why there is none; and the catalog of all metrics."""
 
 import math
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from typing import Literal
 
@@ -21,7 +22,7 @@ class Metric:
         unit: of the value.
         needs: everything it needs besides the video under test.
         about: a description in one line.
-        weights: the published network that it needs, one of `vidgen.evaluation.networks.WEIGHTS`; empty for none.
+        weights: the published network that it needs, one of `vidgen.evaluation.catalog.WEIGHTS`; empty for none.
     """
 
     unit: str
@@ -216,6 +217,12 @@ FIDELITY_SCORES = frozenset(FRAME_SCORES + CHANGE_SCORES)
 """They compare pixels with those of the target, at the full size."""
 RENAMED = {"colour_distance": "color_distance"}
 """Names that scores of vidgen 0.1 used, and those of today."""
+
+
+def known_mean(values: Iterable[float]) -> float:
+    """Average the values that are not NaN; NaN if there are none."""
+    known = [value for value in values if not math.isnan(value)]
+    return sum(known) / len(known) if known else math.nan
 
 
 def base_of(key: str) -> str:

@@ -13,10 +13,12 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from flow.engines import estimate
+from vidgen.evaluation.inputs import as_tensor
 from vidgen.evaluation.metrics.distribution import PatchSample
-from vidgen.evaluation.metrics.learned import TOO_SMALL, MetricNetworks, as_frame, single_image_distance
+from vidgen.evaluation.metrics.features import TOO_SMALL
+from vidgen.evaluation.metrics.learned import MetricNetworks, single_image_distance
 from vidgen.evaluation.metrics.quality import luma, sharpness
-from vidgen.evaluation.metrics.score import Score
+from vidgen.evaluation.metrics.score import Score, known_mean
 
 COPY_WINDOW = 11
 COPY_SIDE = 128
@@ -44,9 +46,9 @@ def single_scores(samples: Sequence[Tensor], original: Tensor) -> dict[str, Scor
     distances = [patch_distance(sample, original) for sample in samples]
     copies = [copy_share(sample, original) for sample in samples]
     return {
-        "swd": Score.of(_mean(distances), len(samples), reason="images are smaller than a patch of 7 pixels"),
+        "swd": Score.of(known_mean(distances), len(samples), reason="images are smaller than a patch of 7 pixels"),
         "diversity": diversity(samples, original),
-        "copy": Score.of(_mean(copies), len(samples), reason=f"images have no {COPY_WINDOW}x{COPY_WINDOW} patch with texture"),
+        "copy": Score.of(known_mean(copies), len(samples), reason=f"images have no {COPY_WINDOW}x{COPY_WINDOW} patch with texture"),
     }
 
 
@@ -61,7 +63,7 @@ def patch_distance(sample: Tensor, original: Tensor) -> float:
         for shift in range(16):  # patches are drawn anew for each content, and a shift by one pixel changes the content
             patches.add(image[:, shift // 4 :, shift % 4 :].contiguous())
         sets.append(patches)
-    return _mean(sets[0].distances(sets[1]))
+    return known_mean(sets[0].distances(sets[1]))
 
 
 def diversity(samples: Sequence[Tensor], original: Tensor) -> Score:
@@ -114,7 +116,7 @@ def sifid(networks: MetricNetworks, samples: Sequence[np.ndarray], original: np.
     """
     assert networks.sifid is not None
     distances = [single_image_distance(networks.sifid, sample, original) for sample in samples]
-    return Score.of(_mean(distances), len(samples), reason=TOO_SMALL).noted(networks.note("sifid"))
+    return Score.of(known_mean(distances), len(samples), reason=TOO_SMALL).noted(networks.note("sifid"))
 
 
 def mean_motion(first: Tensor, second: Tensor) -> float:
@@ -132,8 +134,8 @@ class AnimationMeter:
     """
 
     def __init__(self, original: Sequence[np.ndarray]) -> None:
-        images = [as_frame(pixels) for pixels in original]
-        self._sharpness = _mean([float(sharpness(image)) for image in images])
+        images = [as_tensor(pixels) for pixels in original]
+        self._sharpness = known_mean([float(sharpness(image)) for image in images])
         self._rim = torch.stack([_rim(image) for image in images]).mean(dim=0)
         self._before: Tensor | None = None
         self._rows: dict[str, list[float]] = {"motion": [], "sharpness": []}
@@ -141,7 +143,7 @@ class AnimationMeter:
 
     def add(self, pixels: np.ndarray) -> None:
         """Add the next frame, uint8 [H,W,3]."""
-        frame = as_frame(pixels)
+        frame = as_tensor(pixels)
         self._rows["sharpness"].append(float(sharpness(frame)))
         self._rims.append(_rim(frame))
         if self._before is not None:
@@ -155,9 +157,9 @@ class AnimationMeter:
             equal. `rim`: brightness of the outermost pixels over that of the original, at the side that differs most; 1 is equal.
         """
         count = len(self._rims)
-        result = {"motion": Score.of(_mean(self._rows["motion"]), count - 1, reason="frames are too small, or only one")}
+        result = {"motion": Score.of(known_mean(self._rows["motion"]), count - 1, reason="frames are too small, or only one")}
         flat = "the original is flat" if self._sharpness == 0 else "frames are too small"
-        ratio = _mean(self._rows["sharpness"]) / self._sharpness if self._sharpness else math.nan
+        ratio = known_mean(self._rows["sharpness"]) / self._sharpness if self._sharpness else math.nan
         result["sharpness"] = Score.of(ratio, count, reason=flat)
         sides = (torch.stack(self._rims).mean(dim=0) + _TEXTURED) / (self._rim + _TEXTURED)
         result["rim"] = Score.of(float(sides[(sides - 1).abs().argmax()]), count, reason="")
@@ -170,8 +172,3 @@ def _rim(frame: Tensor) -> Tensor:
     brightness = luma(frame)[0, 0]
     sides = (brightness[:width], brightness[-width:], brightness[:, :width], brightness[:, -width:])
     return torch.stack([side.mean() for side in sides])
-
-
-def _mean(values: Sequence[float]) -> float:
-    known = [value for value in values if not math.isnan(value)]
-    return sum(known) / len(known) if known else math.nan

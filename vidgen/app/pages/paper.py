@@ -36,7 +36,7 @@ _SCORES = {
     MOTION_LOSS: ("Motion loss (%)", "↓"),
 }
 _KINDS = {
-    DRIFT: "Decayed",
+    DRIFT: "Decayed look",
     "frozen": "Frozen",
     STANDSTILL: "Halting",
     REPETITION: "Repeating",
@@ -221,7 +221,7 @@ def _conditions(comparison: ModelComparison) -> str:
 def _meanings(comparison: ModelComparison) -> Iterator[str]:
     keys = comparison.scores.keys
     if DRIFT in keys and _has_one_scale(comparison):
-        yield f"A clip has decayed if its drift reaches {DECAYED:g} of 100."
+        yield f"A look has decayed if the drift reaches {DECAYED:g} of 100, which a subject that only morphs seldom causes."
     if DECAY_ONSET in keys:
         yield f"A clip without decay counts with an onset of {_span(comparison.scores.lengths[:1])} s."
     if count := len(comparison.scores.failures):

@@ -20,13 +20,13 @@ from vidgen.training.data.settings import DataSettings
 from vidgen.types import Stage
 
 
-def clips_of(root, library, num_drills=0):
+def clips_of(root, library, num_synthetic=0):
     write_clip(root, Street(5, *SIZE, fps=20), 6)
     condition = {"labels": {"table": "street"}, "camera_flow": True, "canvas": {"library": library, "num_photos": 2}}
     settings = config.from_data({"root": str(root), "condition": condition}, DataSettings, "test")
     sequences = find_sequences(settings)
     painter = ShotPainter(settings.condition.canvas, root, sequences, find_table(settings, sequences), SIZE)
-    return CanvasClips(settings, sequences, painter, 6, seed=0, size_multiple=16, num_drills=num_drills)
+    return CanvasClips(settings, sequences, painter, 6, seed=0, size_multiple=16, num_synthetic=num_synthetic)
 
 
 @pytest.mark.long
@@ -56,12 +56,12 @@ def test_a_library_that_does_not_fit_is_refused(tmp_path, library, message):
 
 
 @pytest.mark.long
-def test_every_tenth_step_is_a_drill_that_differs_from_its_answer_only_at_outlines(tmp_path):
-    clips, stage = clips_of(tmp_path, "data", num_drills=1), Stage("test", 1, 1, 1, clip_frames=3, window_frames=3)
-    footage, drill = (clips.batch(stage, step, range(1), primer_frames=0, batch_size=1).condition.tensors for step in (8, 9))
+def test_every_tenth_step_is_a_synthetic_clip_that_differs_from_its_answer_only_at_outlines(tmp_path):
+    clips, stage = clips_of(tmp_path, "data", num_synthetic=1), Stage("test", 1, 1, 1, clip_frames=3, window_frames=3)
+    footage, synthetic = (clips.batch(stage, step, range(1), primer_frames=0, batch_size=1).condition.tensors for step in (8, 9))
     assert "steady_frames" not in footage
-    assert drill["frames"].shape[1] == 12
-    assert 0.005 < ((drill["frames"] - drill["steady_frames"]).abs() > 0.1).float().mean() < 0.1
+    assert synthetic["frames"].shape[1] == 12
+    assert 0.005 < ((synthetic["frames"] - synthetic["steady_frames"]).abs() > 0.1).float().mean() < 0.1
 
 
 def test_a_plain_road_is_not_judged_against_one_with_a_marking():

@@ -227,7 +227,7 @@ def drawn_vehicles(model: vidgen.Model, labels: np.ndarray, fps: float) -> Itera
 
 
 def _vehicles_in(scene: steps.Scene, picture: Picture) -> street_tracks.Drawn:
-    confirmed, objects = scene.cast.confirmed, scene.sheet.objects
+    confirmed, objects = scene.track_state.confirmed, scene.sprites.objects
     rows = (confirmed.is_drawn[0, :, 0] * families_of(confirmed.kind)[0, :, Family.VEHICLE]).nonzero()[:, 0].tolist()
     looks = {row: (int(confirmed.identity[0, row]), int(objects.style[row])) for row in rows}
     vehicles = {1 + row: (float(objects.view[row] + objects.box[row, 0]), look) for row, look in looks.items()}

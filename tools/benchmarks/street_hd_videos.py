@@ -24,7 +24,7 @@ catalog, fast, foreground = (
 )
 FOCAL_LENGTH = catalog.FOCAL_LENGTH
 _SHADOW = 3
-"""Its place among the maps of a sheet."""
+"""Its place among the maps of a sprites."""
 _LAST_CITYSCAPES_ID = 34
 
 
@@ -45,13 +45,13 @@ def drawn_outlines() -> Iterator[list[np.ndarray]]:
     """Collect where street-hd draws objects on one thread, by drawing them once more without their shadows."""
     masks, covered = [], fast.covered
 
-    def noted(textures: Any, sheet: Any, surfaces: Any, image: Any, flow: Any) -> Any:
-        maps = sheet.maps.clone()
+    def noted(textures: Any, sprites: Any, surfaces: Any, image: Any, flow: Any) -> Any:
+        maps = sprites.maps.clone()
         maps[:, _SHADOW] = 0
         masks.append(
-            covered(textures, sheet._replace(maps=maps), surfaces, image.clone(), flow.clone()).opacity[0, 0].numpy() > 0.5
+            covered(textures, sprites._replace(maps=maps), surfaces, image.clone(), flow.clone()).opacity[0, 0].numpy() > 0.5
         )
-        return covered(textures, sheet, surfaces, image, flow)
+        return covered(textures, sprites, surfaces, image, flow)
 
     with patch.object(fast, "covered", noted):
         yield masks
@@ -62,9 +62,9 @@ def drawn_objects() -> Iterator[list[Any]]:
     """Collect the table of objects of each frame that street-hd draws on one thread."""
     tables, objects_of = [], foreground.objects_of
 
-    def noted(table: Any, chances: Any) -> Any:
+    def noted(table: Any, latent: Any) -> Any:
         tables.append(table)
-        return objects_of(table, chances)
+        return objects_of(table, latent)
 
     with patch.object(foreground, "objects_of", noted):
         yield tables

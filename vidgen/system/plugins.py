@@ -1,4 +1,4 @@
-"""The parts that a room needs from one above or beside it. It asks for them by name, and imports them only then."""
+"""The parts that a package needs from one above or beside it. It asks for them by name, and imports them only then."""
 
 import pkgutil
 from typing import Any, Literal

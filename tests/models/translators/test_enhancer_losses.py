@@ -45,7 +45,7 @@ def training(stage, **generator):
     return model, trainer
 
 
-def drill():
+def synthetic_batch():
     """A texture that moves by half a pixel, which warping blurs, below a skyline that trembles."""
     grain = 0.3 * torch.randn(2, 1, SIDE, 2 * SIDE + 4)
     walls = torch.stack([F.avg_pool2d(grain[..., time : time + 2 * SIDE], (1, 2)) for time in range(3)], dim=1) - 0.3
@@ -57,11 +57,11 @@ def drill():
 
 
 @pytest.mark.long
-def test_drills_teach_the_mask_to_keep_the_past_only_where_labels_tremble():
-    model, trainer = training(Stage("drills", 80, 1e-2, 3e-3, clip_frames=3, window_frames=3), textures=True)
+def test_synthetic_clips_teach_the_mask_to_keep_the_past_only_where_labels_tremble():
+    model, trainer = training(Stage("synthetic", 80, 1e-2, 3e-3, clip_frames=3, window_frames=3), textures=True)
     stem = model.generator[0].stem.weight.clone()
-    trainer.run(lambda _: [(range(2), drill())], SimpleNamespace(step_done=lambda *_: False))
-    mask = model.translate(drill().condition)[0].mask[:, -1, 0, :, :-1]
+    trainer.run(lambda _: [(range(2), synthetic_batch())], SimpleNamespace(step_done=lambda *_: False))
+    mask = model.translate(synthetic_batch().condition)[0].mask[:, -1, 0, :, :-1]
     assert mask[:, 5:7].mean() < 0.7 < 0.9 < mask[:, 16:].mean()
     assert torch.equal(model.generator[0].stem.weight, stem)
 

@@ -339,7 +339,7 @@ def test_vid2vid_weights_are_the_published_ones() -> None:
         "temporal_gan_weight": 1.0,
         "warp_error_gan_weight": 0.0,
         "foreground_l1_weight": 0.0,
-        "steady_weight": 100.0,  # only drills have this loss
+        "steady_weight": 100.0,  # only synthetic clips have this loss
         "feature_matching_weight": 10.0,
         "perceptual_weight": 10.0,
         "l1_weight": 0.0,

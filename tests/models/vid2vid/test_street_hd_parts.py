@@ -416,12 +416,12 @@ def test_the_compiled_foreground_is_the_plain_one():
     maps = grids.resized(maps, catalog.CROP_SIZE).transpose(0, 1).flatten(1, 2)[None]
     opacity = (2 * torch.rand(count) - 0.3).clamp(0, 1)
     horizons, motions = torch.tensor([0.0, -0.03]).view(2, 1, 1), 0.05 * torch.randn(count, 4)
-    sheet = layers.Sheet(crowd(count), opacity, maps, 1 + 9 * torch.rand(count), horizons, motions)
+    sprites = layers.Sprites(crowd(count), opacity, maps, 1 + 9 * torch.rand(count), horizons, motions)
     below = torch.randint(len(Surface), (2, 96, 200)), torch.rand(2, 3, 96, 200), torch.rand(2, 2, 96, 200)
 
-    plain = layers.draw(textures, sheet, *below)
+    plain = layers.draw(textures, sprites, *below)
     with torch.inference_mode():
-        compiled = fast.covered(textures, sheet, *(maps.clone() for maps in below))
+        compiled = fast.covered(textures, sprites, *(maps.clone() for maps in below))
     assert (plain.opacity > 0.9).float().mean() > 0.1
     assert ((compiled.opacity - plain.opacity).abs() > 1e-3).float().mean() < 1e-3
     assert ((compiled.cover - plain.cover).abs() > 1e-3).float().mean() < 1e-3

@@ -6,7 +6,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from vidgen.data.canvases import drills
+from vidgen.data.canvases import synthetic
 from vidgen.data.canvases.patch_matching import nearest_patch
 from vidgen.data.canvases.shots import Layers, ShotPainter, choose_shots
 from vidgen.media.imaging import pixels
@@ -19,7 +19,7 @@ from vidgen.training.data.settings import DataSettings
 from vidgen.types import Batch, Condition, Size, Stage
 
 _NUM_SHOWN_FRAMES = 4
-_DRILL_EVERY_STEPS = 10
+_SYNTHETIC_EVERY_STEPS = 10
 _MAX_TEXTURE_SHIFT_M = 100.0
 _NIGHT_SHARE, _FOG_SHARE, _SUN_SHARE = 0.1, 0.1, 0.1
 _NIGHT_GAINS, _NIGHT_TINT = (0.15, 0.7), 0.2
@@ -40,7 +40,7 @@ def paint_clips(
     """Paint the canvases for some of the sequences, at a (height, width)."""
     painter = ShotPainter(canvas, data.root, sequences, table, size)
     return CanvasClips(
-        data, sequences, painter, canvas.num_pairs, num_drills=canvas.num_drills, seed=seed, size_multiple=size_multiple
+        data, sequences, painter, canvas.num_pairs, num_synthetic=canvas.num_drills, seed=seed, size_multiple=size_multiple
     )
 
 
@@ -49,7 +49,7 @@ class CanvasClips(Clips):
 
     Args:
         num_frames: how many canvases are painted.
-        num_drills: see `drills`.
+        num_synthetic: the number of clips with ground truth; see `synthetic`.
     """
 
     def __init__(
@@ -61,7 +61,7 @@ class CanvasClips(Clips):
         *,
         seed: int,
         size_multiple: int,
-        num_drills: int = 0,
+        num_synthetic: int = 0,
     ) -> None:
         shots = choose_shots(sequences, num_frames)
         settings = settings.model_copy(update=dict(zip(("height", "width"), painter.size, strict=True)))
@@ -69,8 +69,8 @@ class CanvasClips(Clips):
         self.library = painter.library
         self._painter = painter
         self._shots = painter.paint(shots)
-        seeds = follow(range(num_drills), "painting drills", num_drills) if num_drills else ()
-        self._drills = [list(drills.paint_drill(painter.library, painter.size, number)) for number in seeds]
+        seeds = follow(range(num_synthetic), "painting synthetic clips", num_synthetic) if num_synthetic else ()
+        self._synthetic = [list(synthetic.paint_clip(painter.library, painter.size, number)) for number in seeds]
 
     def for_validation(self, settings: DataSettings, sequences: list[Sequence]) -> Clips:
         return CanvasClips(settings, sequences, self._painter, _NUM_SHOWN_FRAMES, seed=0, size_multiple=self._multiple)
@@ -89,15 +89,15 @@ class CanvasClips(Clips):
     def batch(
         self, stage: Stage, step: int, indices: range, *, primer_frames: int, batch_size: int, progress: float = 0.0
     ) -> Batch:
-        """Return clips of footage, or in some steps drills."""
-        if not self._drills or stage.window_frames < 2 or (step + 1) % _DRILL_EVERY_STEPS:
+        """Return clips of footage, or in some steps synthetic ones."""
+        if not self._synthetic or stage.window_frames < 2 or (step + 1) % _SYNTHETIC_EVERY_STEPS:
             return super().batch(stage, step, indices, primer_frames=primer_frames, batch_size=batch_size, progress=progress)
-        num_frames = drills.NUM_FRAMES - drills.NUM_FRAMES % min(stage.window_frames, drills.NUM_FRAMES)
-        return join([self._drill(self._cut(stage, step * batch_size + index, 1, progress), num_frames) for index in indices])
+        num_frames = synthetic.NUM_FRAMES - synthetic.NUM_FRAMES % min(stage.window_frames, synthetic.NUM_FRAMES)
+        return join([self._with_truth(self._cut(stage, step * batch_size + index, 1, progress), num_frames) for index in indices])
 
-    def _drill(self, cut: Cut, num_frames: int) -> Batch:
+    def _with_truth(self, cut: Cut, num_frames: int) -> Batch:
         random = np.random.default_rng([self._seed, 10, cut.sample or 0])
-        moments = self._drills[random.integers(len(self._drills))][:num_frames]
+        moments = self._synthetic[random.integers(len(self._synthetic))][:num_frames]
         canvases, steady = _as_frames(np.stack([_crop(moments, "frames", cut), _crop(moments, "target", cut)]))
         return Batch(_condition(moments, cut, random).with_tensors(frames=canvases, steady_frames=steady), steady)
 

@@ -93,7 +93,7 @@ class NetworkCanvas:
         # Poles are objects to the renderer, so the scenery goes on behind them.
         is_pole = picture.surfaces == Surface.POLE
         behind = torch.where(is_pole, grids.nearest(estimate.likeliest.to(picture.surfaces.dtype), padded_size), picture.surfaces)
-        scenery = perception.scenery_of(estimate.memory, shown.scene.chances, padded_size[1])
+        scenery = perception.scenery_of(estimate.memory, shown.scene.latent, padded_size[1])
         of_poles = grids.resized(estimate.log_nearest.exp(), padded_size)[:, 0]
         disparity = background.disparity_of(behind, scenery, of_poles, padded_size[0] / padded_size[1])
         unpaved = self._network.surfaces(shown.scene.labels, estimate)
@@ -107,16 +107,16 @@ class NetworkCanvas:
         geometry = Geometry(step, labels, cv2.LUT(labels, _ROLES), stixels={}, is_cut=is_cut)
 
         classes = _as_bytes(grids.looked_up(self._network.classes.byte(), shown.scene.labels))[size]
-        cast = self._objects.step(shown, frame, classes, pinhole, interval_s)
+        objects = self._objects.step(shown, frame, classes, pinhole, interval_s)
         cover = picture.cover[0, 0].cpu().numpy()[size]
-        layers = poles_of(frame, is_pole[0].cpu().numpy()[size], cover, of_poles[0].cpu().numpy()) + cast.layers
+        layers = poles_of(frame, is_pole[0].cpu().numpy()[size], cover, of_poles[0].cpu().numpy()) + objects.layers
         shown_labels, ids = labels.copy(), np.zeros(labels.shape, np.int32)
         for layer in layers:
             is_shown = layer.alpha > 0.5
             shown_labels[layer.window][is_shown], ids[layer.window][is_shown] = layer.label, layer.identity or 0
 
         world = World(self._view, before, RunLengths(labels[:1, :1]), stretches=(), curbs=[], markings=[], panels={}, fixtures=[])
-        plan = Plan(geometry, pinhole, world, tuple(cast.vehicles), tuple(cast.figures), False, False, interval_s=interval_s)
+        plan = Plan(geometry, pinhole, world, tuple(objects.vehicles), tuple(objects.figures), False, False, interval_s=interval_s)
         image, lit = self._surfaces(shown, frame, labels, _as_bytes(behind)) if self._is_lit else (frame, None)
         motion = self._exact_flow(shown, scenery, unpaved) if self._for_annotations else picture.flow
         flow = cv2.merge([plane[size] for plane in motion[0].cpu().numpy()])
@@ -146,7 +146,7 @@ class NetworkCanvas:
         sky_alpha = self._sky.step(shown)[size].clip(0, 1)
         is_open = (picture.surfaces[0] != Surface.POLE).cpu().numpy()[size]
         image, clouds = without_sky(frame, sky_alpha * (1 - picture.cover[0, 0].cpu().numpy()[size]) * is_open)
-        scenery = perception.scenery_of(shown.scene.estimate.memory, shown.scene.chances, padded_width // 2)
+        scenery = perception.scenery_of(shown.scene.estimate.memory, shown.scene.latent, padded_width // 2)
         padded = cv2.copyMakeBorder(frame, 0, padded_height - height, 0, padded_width - width, cv2.BORDER_REPLICATE)
         material = np.ascontiguousarray(material_of(padded, surfaces, scenery, padded_height / padded_width)[size])
         asphalt = 127.5 * (1 + background.mean_color(self._network.textures, Surface.ROAD).cpu().numpy())

@@ -47,7 +47,7 @@ _MOVING_M_S, _CLEAR_M = 3.0, 45.0
 """A vehicle drives if it is seen at this speed within this distance, or if it is in the camera's lane."""
 
 
-class Cast(NamedTuple):
+class FrameObjects(NamedTuple):
     """The objects of a frame. Layers run from back to front, and no two of them cover the same part of a pixel."""
 
     layers: list[ObjectLayer]
@@ -79,27 +79,27 @@ class Objects:
         self._numbers: dict[tuple[int, int], int] = {}
         self._driving: set[int] = set()
 
-    def step(self, shown: Shown, frame: np.ndarray, classes: np.ndarray, pinhole: Pinhole, interval_s: float) -> Cast:
+    def step(self, shown: Shown, frame: np.ndarray, classes: np.ndarray, pinhole: Pinhole, interval_s: float) -> FrameObjects:
         """Describe those of the next frame, given its pixels and the classes of its label map, without their padding."""
         scene, size = shown.scene, np.s_[: len(frame), : frame.shape[1]]
-        assert scene.cast is not None
-        assert scene.sheet is not None
-        tracks, sheet = scene.estimate.tracks, scene.sheet
+        assert scene.track_state is not None
+        assert scene.sprites is not None
+        tracks, sprites = scene.estimate.tracks, scene.sprites
         alive = set() if scene.estimate.is_new else set(tracks.identity[tracks.hits > 0].tolist())
         self._numbers = {key: number for key, number in self._numbers.items() if key[0] in alive}
         self._driving &= set(self._numbers.values())
 
         owners, cover = (maps[0, 0].cpu().numpy()[size] for maps in (shown.picture.owners, shown.picture.cover))
-        angles, drops = (one.cpu().numpy() for one in sheet.on_cylinder(shown.picture.surfaces))
-        places = sheet.maps[0, :2].detach().permute(1, 2, 0).unflatten(0, (-1, CROP_SIZE[0])).contiguous().cpu().numpy()
-        confirmed, objects = scene.cast.confirmed, sheet.objects
+        angles, drops = (one.cpu().numpy() for one in sprites.on_cylinder(shown.picture.surfaces))
+        places = sprites.maps[0, :2].detach().permute(1, 2, 0).unflatten(0, (-1, CROP_SIZE[0])).contiguous().cpu().numpy()
+        confirmed, objects = scene.track_state.confirmed, sprites.objects
         identities, velocities, disparities = (
             field[0].cpu().numpy() for field in (confirmed.identity, confirmed.velocity, confirmed.disparity)
         )
         boxes, styles, views = objects.box.cpu().numpy(), objects.style.tolist(), objects.view.tolist()
         axis = np.array([0, math.sin(pinhole.pitch), math.cos(pinhole.pitch)])
 
-        cast = Cast([], [], [])
+        found = FrameObjects([], [], [])
         for row in reversed(range(len(boxes))):
             mask = owners == 1 + row
             if (window := box_of(mask)) is None:
@@ -111,17 +111,17 @@ class Objects:
                 across, down = np.broadcast_arrays(*in_crop(tuple(drawn.box), angles[window[1]], drops[0][window]))
                 cells = across * CROP_SIZE[1] - 0.5, down * CROP_SIZE[0] - 0.5
                 own = cv2.remap(places[row], *cells, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
-                self._add_vehicle(cast, layer, drawn, own, axis, interval_s)
+                self._add_vehicle(found, layer, drawn, own, axis, interval_s)
             elif kind.family == Family.FIGURE:
-                self._add_figure(cast, layer, drawn, classes[window], axis)
+                self._add_figure(found, layer, drawn, classes[window], axis)
             else:
                 layer = replace(layer, depth_m=float(depth_of(disparities[row, 0])))
                 is_light = kind.name == "traffic light"
-                cast.layers.append(replace(layer, label=_LIGHT, glow=lens_glow(layer.colors)) if is_light else layer)
-        return cast
+                found.layers.append(replace(layer, label=_LIGHT, glow=lens_glow(layer.colors)) if is_light else layer)
+        return found
 
     def _add_vehicle(
-        self, cast: Cast, layer: ObjectLayer, drawn: _Drawn, places: np.ndarray, axis: np.ndarray, interval_s: float
+        self, found: FrameObjects, layer: ObjectLayer, drawn: _Drawn, places: np.ndarray, axis: np.ndarray, interval_s: float
     ) -> None:
         shape, number, (label,) = bodies.shape_of(drawn.style), self._number(drawn, 0), _labels_of(drawn.style)
         pose, scale = bodies.placed(drawn.box, drawn.view, shape.size_m)
@@ -134,10 +134,10 @@ class Objects:
         layer = replace(layer, label=label, order=(Tier.VEHICLES, layer.order[1]), identity=number, depth_m=depth_m)
         if self._for_lighting:
             layer = replace(layer, normals=bodies.normals_of(vehicle, places), glow=bodies.glow_of(vehicle, places))
-        cast.vehicles.append(vehicle)
-        cast.layers.append(layer)
+        found.vehicles.append(vehicle)
+        found.layers.append(layer)
 
-    def _add_figure(self, cast: Cast, layer: ObjectLayer, drawn: _Drawn, classes: np.ndarray, axis: np.ndarray) -> None:
+    def _add_figure(self, found: FrameObjects, layer: ObjectLayer, drawn: _Drawn, classes: np.ndarray, axis: np.ndarray) -> None:
         """A rider's two-wheeler is an object of its own if the label map has it."""
         kind, labels = _FIGURES[KINDS[STYLE_KINDS[drawn.style]].name], _labels_of(drawn.style)
         pose, scale = bodies.placed(drawn.box, drawn.view, kind.height_m * np.array([kind.width, 1, kind.length]))
@@ -147,10 +147,10 @@ class Objects:
             is_cycle |= is_low & (classes != RIDER) & (classes != Group.PERSON)
             alphas = [layer.alpha * ~is_cycle, layer.alpha * is_cycle]
         numbers = tuple(self._number(drawn, part) for part in range(len(alphas)))
-        cast.figures.append(Figure(numbers, labels[: len(alphas)], kind, scale * kind.height_m, pose, phase=0.0, swing=0.0))
+        found.figures.append(Figure(numbers, labels[: len(alphas)], kind, scale * kind.height_m, pose, phase=0.0, swing=0.0))
         layer = replace(layer, order=(Tier.FIGURES, layer.order[1]), depth_m=float(axis @ pose.position_m))
         for label, number, alpha in zip(labels, numbers, alphas, strict=False):
-            cast.layers.append(replace(layer, label=label, identity=number, alpha=alpha))
+            found.layers.append(replace(layer, label=label, identity=number, alpha=alpha))
 
     def _number(self, drawn: _Drawn, part: int) -> int:
         if (drawn.identity, part) not in self._numbers:

@@ -352,7 +352,7 @@ class EnhancerModel(Vid2Vid):
         return [Phase(unpaired.PHASE, (self.class_discriminator,), optimizer), *phases]
 
     def applies(self, phase: Phase, batch: Batch) -> bool:
-        return phase.name == "generator" if unpaired.is_drill(batch) else super().applies(phase, batch)
+        return phase.name == "generator" if unpaired.is_synthetic(batch) else super().applies(phase, batch)
 
     def losses(self, phase: Phase, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
         if phase.name == unpaired.PHASE:
@@ -363,7 +363,7 @@ class EnhancerModel(Vid2Vid):
         if self.class_discriminator is None:
             return super().generator_losses(step, batch, output, networks)
         losses = self._unpaired.generator(step, batch, output, networks)
-        return losses if unpaired.is_drill(batch) else losses | self.temporal_losses(step, batch, output, networks)
+        return losses if unpaired.is_synthetic(batch) else losses | self.temporal_losses(step, batch, output, networks)
 
     @property
     def _unpaired(self) -> unpaired.EnhancerLosses:

@@ -51,8 +51,8 @@ class EnhancerLosses:
 
     def generator(self, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
         """Compute the losses of look, content and motion."""
-        if is_drill(batch):
-            return self._drill_losses(batch, output)
+        if is_synthetic(batch):
+            return self._synthetic_losses(batch, output)
         backbone, canvases = networks[self.of_images.network], batch.window_condition.tensors["frames"]
         judged = self._judged(batch, output, backbone)
         losses = {"l1": self.weights.l1_weight * F.l1_loss(output.frames, canvases)}
@@ -94,7 +94,7 @@ class EnhancerLosses:
             output.extras["judged"] = _Judged(features, _shifted(labels, shift), shift)
         return output.extras["judged"]
 
-    def _drill_losses(self, batch: Batch, output: Output) -> Losses:
+    def _synthetic_losses(self, batch: Batch, output: Output) -> Losses:
         """Teach the mask to come near the steady frame, and the flow head to follow it. The drawing learns nothing here."""
         assert output.raw is not None and output.warped is not None and output.mask is not None and output.flow is not None  # noqa: PT018
         condition, raw = batch.window_condition.tensors, output.raw.detach()
@@ -126,8 +126,8 @@ class EnhancerLosses:
         }
 
 
-def is_drill(batch: Batch) -> bool:
-    """Tell whether a batch comes from `data.canvas_drills`, and so has an answer and no footage."""
+def is_synthetic(batch: Batch) -> bool:
+    """Tell whether a batch comes from `data.canvases.synthetic`, and so has ground truth and no footage."""
     return "steady_frames" in batch.condition.tensors
 
 

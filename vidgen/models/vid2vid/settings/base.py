@@ -136,7 +136,7 @@ class LossWeights(Settings):
     foreground_l1_weight: Weight = 0.0
     """For the enhancer: a further L1 to the canvas in the foreground classes, whose details blurred footage would wipe out."""
     steady_weight: Weight = 100.0
-    """For the enhancer's drills: the difference between a frame of trembling labels and the one of clean labels."""
+    """For the enhancer's synthetic clips: the difference between a frame of trembling labels and the one of clean labels."""
     flow_weight: Weight = 10.0
     """Predicted flow against the reference flow, where that is confident; divided by 2^(scales - 1)."""
     flow_warp_weight: Weight = 10.0

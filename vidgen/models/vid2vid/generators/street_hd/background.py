@@ -135,15 +135,15 @@ def columns_of(scenery: Scenery) -> Columns:
     surfaces = torch.arange(len(Surface), device=x.device)[:, None]
     is_house, is_sky = surfaces == Surface.HOUSE, surfaces == Surface.SKY
     width_m, height_m = x.new_tensor(SIZES_M).T[..., None]
-    chance = scenery.town[lots.number % walls.NUM_LOTS]
+    latent = scenery.town[lots.number % walls.NUM_LOTS]
 
     # The sky is a wall at a distance of one meter that only turns with the camera.
     across_m = torch.where(is_sky, scenery.heading + torch.atan(x / FOCAL_LENGTH), lots.across_m)
     return Columns(
-        texture=torch.where(is_house, (NUM_HOUSES * chance).floor(), x.new_tensor(_TEXTURES)[:, None]),
-        across=across_m / width_m + chance * (surfaces == Surface.FOLIAGE),
+        texture=torch.where(is_house, (NUM_HOUSES * latent).floor(), x.new_tensor(_TEXTURES)[:, None]),
+        across=across_m / width_m + latent * (surfaces == Surface.FOLIAGE),
         step_across=torch.where(is_sky, 0, lots.step_m / width_m),
-        at_horizon=(~is_sky * CAMERA_HEIGHT_M / height_m).expand_as(chance),
+        at_horizon=(~is_sky * CAMERA_HEIGHT_M / height_m).expand_as(latent),
         scale=torch.where(is_sky, 1 / FOCAL_LENGTH, CAMERA_HEIGHT_M / lots.disparity) / height_m,
     )
 

@@ -21,7 +21,7 @@ from vidgen.models.vid2vid.generators.street_hd.catalog import (
     USUAL_PAINTS,
 )
 from vidgen.models.vid2vid.generators.street_hd.geometry import families_of
-from vidgen.models.vid2vid.generators.street_hd.layers import Sheet
+from vidgen.models.vid2vid.generators.street_hd.layers import Sprites
 from vidgen.models.vid2vid.generators.street_hd.object_coordinates import (
     ObjectCoordinateNetwork,
     Objects,
@@ -45,7 +45,7 @@ _STRIDING = (0.25, 0.6)
 """A figure stands below the first of these probabilities that it strides, and swings fully above the second."""
 
 
-class Cast(NamedTuple):
+class TrackState(NamedTuple):
     """The objects of N frames, as the next frames need them.
 
     Attributes:
@@ -56,7 +56,7 @@ class Cast(NamedTuple):
     fits: Tensor
 
     @classmethod
-    def empty(cls, device: torch.device | None = None) -> Cast:
+    def empty(cls, device: torch.device | None = None) -> TrackState:
         """Return that before the first frame of one video."""
         table = torch.zeros(1, NUM_TRACKS, NUM_FIELDS, device=device)
         return cls(ConfirmedTracks.of_table(table), table.new_zeros(1, NUM_TRACKS, silhouettes.NUM_FIELDS))
@@ -76,18 +76,18 @@ class Foreground(nn.Module):
         self.textures = object_textures()
 
     def forward(
-        self, confirmed: ConfirmedTracks, before: Cast, estimate: SceneEstimate, maps: silhouettes.Maps, chances: Tensor
-    ) -> tuple[Sheet, Cast]:
+        self, confirmed: ConfirmedTracks, before: TrackState, estimate: SceneEstimate, maps: silhouettes.Maps, latent: Tensor
+    ) -> tuple[Sprites, TrackState]:
         """Predict the coordinates of the objects of N frames, and fit them to their labels.
 
         Args:
-            chances: [NUM_IDENTITIES,2] in 0..1, the random numbers that choose the style and the paint of each identity.
+            latent: [NUM_IDENTITIES,2] in 0..1, the random numbers that choose the style and the paint of each identity.
         """
         everyone, confirmed, horizon, size = confirmed, _in_use(confirmed), estimate.camera.horizon, maps.labels.shape[1:]
         with without_autocast(horizon):
             last_fit, is_known = _fits_of(confirmed, before, estimate.is_new)
         expected = confirmed._replace(box=last_fit.moved(confirmed.box))
-        objects = objects_of(expected, chances)
+        objects = objects_of(expected, latent)
         grid = _grid_of_crops(objects.box, horizon, size[0] / size[1])
         outline = _in_crops(estimate.figures, grid)[0] if self.follows_outlines else grid.new_zeros(len(objects.box), *CROP_SIZE)
         crops = fast.crops_of(self.places, objects, outline[:, None])
@@ -118,14 +118,14 @@ class Foreground(nn.Module):
         fields = torch.stack([*crops, step_across, step_down]).flatten(1, 2)[None]
         cell_px = (cells_px[:, 0] * cells_px[:, 1]).sqrt()
         motions = _motions(confirmed, estimate.camera).flatten(0, 1)
-        sheet = Sheet(objects, confirmed.is_drawn.flatten(), fields, cell_px, horizon, motions)
-        return sheet, Cast(everyone, fit.table.unflatten(0, (len(horizon), -1)))
+        sprites = Sprites(objects, confirmed.is_drawn.flatten(), fields, cell_px, horizon, motions)
+        return sprites, TrackState(everyone, fit.table.unflatten(0, (len(horizon), -1)))
 
 
-def objects_of(confirmed: ConfirmedTracks, chances: Tensor) -> Objects:
+def objects_of(confirmed: ConfirmedTracks, latent: Tensor) -> Objects:
     """Give each object of a batch its style and its paint; the arguments are those of `Foreground.forward`."""
     confirmed = ConfirmedTracks(*(field.flatten(0, 1) for field in confirmed))
-    of_style, of_paint = chances[confirmed.identity[:, 0].long()].unbind(1)
+    of_style, of_paint = latent[confirmed.identity[:, 0].long()].unbind(1)
     first, count = (confirmed.kind @ of_style.new_tensor([FIRST_STYLES, [kind.num_styles for kind in KINDS]]).T).unbind(1)
     usual = of_paint.new_tensor([PAINTS[name] for name in USUAL_PAINTS])[(len(USUAL_PAINTS) * of_paint).long()]
     swing = ((confirmed.stride - _STRIDING[0]) / (_STRIDING[1] - _STRIDING[0])).clamp(0, 1)
@@ -149,7 +149,7 @@ def _in_use(confirmed: ConfirmedTracks) -> ConfirmedTracks:
     return ConfirmedTracks(*(field[:, :count] for field in confirmed))
 
 
-def _fits_of(confirmed: ConfirmedTracks, before: Cast, is_new: Tensor) -> tuple[Fit, Tensor]:
+def _fits_of(confirmed: ConfirmedTracks, before: TrackState, is_new: Tensor) -> tuple[Fit, Tensor]:
     """Return the fit that each object of a batch had in the previous frame, and whether it had one."""
     identity, was_drawn = (
         field[:, : before.fits.shape[1]].transpose(1, 2) for field in (before.confirmed.identity, before.confirmed.is_drawn)
@@ -160,7 +160,7 @@ def _fits_of(confirmed: ConfirmedTracks, before: Cast, is_new: Tensor) -> tuple[
 
 
 def _motions(confirmed: ConfirmedTracks, camera: Camera) -> Tensor:
-    """Return `Sheet.motions`, [N,K,4]: the flow that takes the part of each box within the frame to where it was."""
+    """Return `Sprites.motions`, [N,K,4]: the flow that takes the part of each box within the frame to where it was."""
     angle, drop, log_sides = confirmed.box.split([1, 1, 2], dim=2)
     angle_before, drop_before, log_sides_before = confirmed.box_before.split([1, 1, 2], dim=2)
     width, height = log_sides.exp().split(1, dim=2)

@@ -44,7 +44,7 @@ class Covered(NamedTuple):
     owners: Tensor
 
 
-class Sheet(NamedTuple):
+class Sprites(NamedTuple):
     """All that is needed to draw the M = N * K objects of N frames. Those of each frame are ordered from near to far.
 
     Attributes:
@@ -74,7 +74,7 @@ class Sheet(NamedTuple):
         return grids.onto_cylinder(x, y - self.horizon)
 
 
-def draw(textures: Textures | None, sheet: Sheet, surfaces: Tensor, image: Tensor, flow: Tensor) -> Covered:
+def draw(textures: Textures | None, sprites: Sprites, surfaces: Tensor, image: Tensor, flow: Tensor) -> Covered:
     """Draw the objects of N frames over a background with its flow. Their shadows are black, and partly opaque.
 
     Args:
@@ -84,8 +84,8 @@ def draw(textures: Textures | None, sheet: Sheet, surfaces: Tensor, image: Tenso
     count, height, width = surfaces.shape
 
     # Find the objects of each block. Each layer then has at most one.
-    angles, drops = (_in_blocks(one.expand(count, height, width)) for one in sheet.on_cylinder(surfaces))
-    touches = _touched_blocks(sheet, *sheet.on_cylinder(surfaces[:, ::BLOCK_PX, ::BLOCK_PX]))
+    angles, drops = (_in_blocks(one.expand(count, height, width)) for one in sprites.on_cylinder(surfaces))
+    touches = _touched_blocks(sprites, *sprites.on_cylinder(surfaces[:, ::BLOCK_PX, ::BLOCK_PX]))
     depths = touches.cumsum(1) * touches
     first_objects = touches.shape[1] * torch.arange(count, device=surfaces.device)[:, None]
 
@@ -97,9 +97,9 @@ def draw(textures: Textures | None, sheet: Sheet, surfaces: Tensor, image: Tenso
         is_used, rows = (depths == depth).float().max(1)
         blocks = _chosen(is_used.flatten())
         owners = (first_objects + rows).flatten()[blocks]
-        pixels = _pixels(textures, sheet, owners, angles[blocks], drops[blocks], behind[blocks])
+        pixels = _pixels(textures, sprites, owners, angles[blocks], drops[blocks], behind[blocks])
         colors, opacity, cover = (pixels * is_used.flatten()[blocks, None]).split([3, 1, 1])
-        motion = cover * torch.stack(flow_at((width * sheet.motions[owners, None]).unbind(-1), x[blocks], y[blocks]))
+        motion = cover * torch.stack(flow_at((width * sprites.motions[owners, None]).unbind(-1), x[blocks], y[blocks]))
         light, moving, last_owners = canvas[:, blocks].split([4, 3, 1])
         both = over(torch.cat([colors, opacity]), light, opacity), over(torch.cat([motion, cover]), moving, cover)
         shown = torch.where(prevails(cover, moving[2:]), 1 + rows.flatten()[blocks, None], last_owners)
@@ -109,33 +109,33 @@ def draw(textures: Textures | None, sheet: Sheet, surfaces: Tensor, image: Tenso
     return Covered(over(colors, image + 1, opacity) - 1, over(motion, flow, cover), opacity, cover, shown.to(torch.uint8))
 
 
-def distances_at(sheet: Sheet, angles: Tensor, drops: Tensor) -> Tensor:
+def distances_at(sprites: Sprites, angles: Tensor, drops: Tensor) -> Tensor:
     """Return the pixels by which P places [N,1,P] on the cylinder lie inside each object, [N,K,P]; -inf outside of its crop."""
-    across, down = in_crop(sheet.objects.box.view(len(angles), -1, 1, 4).unbind(-1), angles, drops)
-    owners = torch.arange(len(sheet.opacity), device=drops.device)[:, None]
-    crop = Crops(*_sampled(sheet.maps, owners, across.flatten(0, 1), down.flatten(0, 1))[: len(Crops._fields)])
+    across, down = in_crop(sprites.objects.box.view(len(angles), -1, 1, 4).unbind(-1), angles, drops)
+    owners = torch.arange(len(sprites.opacity), device=drops.device)[:, None]
+    crop = Crops(*_sampled(sprites.maps, owners, across.flatten(0, 1), down.flatten(0, 1))[: len(Crops._fields)])
     is_in_crop = torch.maximum((across - 0.5).abs(), (down - 0.5).abs()) < 0.5
-    return torch.where(is_in_crop, (crop.distance * sheet.cell_px[:, None]).view_as(across), -torch.inf)
+    return torch.where(is_in_crop, (crop.distance * sprites.cell_px[:, None]).view_as(across), -torch.inf)
 
 
-def _pixels(textures: Textures | None, sheet: Sheet, owners: Tensor, angles: Tensor, drops: Tensor, behind: Tensor) -> Tensor:
+def _pixels(textures: Textures | None, sprites: Sprites, owners: Tensor, angles: Tensor, drops: Tensor, behind: Tensor) -> Tensor:
     """Draw one object in each of B blocks; [5,B,P].
 
     Returns the colors from 0 to 2 times the opacity, that opacity, and the opacity without the shadow.
     """
-    across, down = in_crop(sheet.objects.box[owners][:, None].unbind(-1), angles, drops)
-    *fields, step_across, step_down = _sampled(sheet.maps, owners[:, None], across, down)
+    across, down = in_crop(sprites.objects.box[owners][:, None].unbind(-1), angles, drops)
+    *fields, step_across, step_down = _sampled(sprites.maps, owners[:, None], across, down)
     crop = Crops(*fields)
-    styles = sheet.objects.style[owners, None].expand_as(across)
+    styles = sprites.objects.style[owners, None].expand_as(across)
     coordinates = TextureCoordinates(styles, crop.across, crop.down.clamp(0.0, BOTTOM), step_across, step_down)
-    paint, tint = (colors[owners].T[..., None] for colors in (sheet.objects.paint, sheet.objects.tint))
+    paint, tint = (colors[owners].T[..., None] for colors in (sprites.objects.paint, sprites.objects.tint))
     colors = coordinates.as_colors() if textures is None else shaded(textures(coordinates), paint, tint, crop.gain, crop.sheen)
 
     is_hidden = (behind == Surface.POLE) & is_solid(styles)
     cover, opacity = coverage(
-        across, down, crop.distance * sheet.cell_px[owners, None], crop.shadow, is_hidden, is_one_of(behind, GROUND)
+        across, down, crop.distance * sprites.cell_px[owners, None], crop.shadow, is_hidden, is_one_of(behind, GROUND)
     )
-    return sheet.opacity[owners, None] * torch.cat([premultiplied(colors, cover), opacity[None], cover[None]])
+    return sprites.opacity[owners, None] * torch.cat([premultiplied(colors, cover), opacity[None], cover[None]])
 
 
 @jitable
@@ -174,7 +174,7 @@ def prevails(cover: Values, cover_behind: Values) -> Values:
 
 @jitable
 def flow_at(motion: tuple[Values, ...], x: Values, y: Values) -> tuple[Values, Values]:
-    """Return an object's flow at a position, given its `Sheet.motions`."""
+    """Return an object's flow at a position, given its `Sprites.motions`."""
     return motion[0] + motion[1] * x, motion[2] + motion[3] * y
 
 
@@ -205,23 +205,23 @@ def overlaps_crop(box: tuple[Values, ...], across: Values, down: Values, blocks_
 
 
 def _sampled(maps: Tensor, owners: Tensor, across: Tensor, down: Tensor) -> Tensor:
-    """Read the maps of a `Sheet` at shares [A,B] of some objects' crops; [C,A,B]."""
+    """Read the maps of `Sprites` at shares [A,B] of some objects' crops; [C,A,B]."""
     rows = CROP_SIZE[0] * owners + (CROP_SIZE[0] * down).clamp(0.5, CROP_SIZE[0] - 0.5)
     grid = torch.stack([across.expand_as(rows), rows / maps.shape[2]], dim=-1)
     return F.grid_sample(maps, 2 * grid[None] - 1, padding_mode="border", align_corners=False)[0]
 
 
-def _touched_blocks(sheet: Sheet, angles: Tensor, drops: Tensor) -> Tensor:
-    """Tell which blocks each object or its shadow may touch, bool [N,K,B], given `Sheet.on_cylinder` of the blocks."""
+def _touched_blocks(sprites: Sprites, angles: Tensor, drops: Tensor) -> Tensor:
+    """Tell which blocks each object or its shadow may touch, bool [N,K,B], given `Sprites.on_cylinder` of the blocks."""
     count, rows, columns = drops.shape
-    box = sheet.objects.box.view(count, -1, 1, 1, 4).unbind(-1)
+    box = sprites.objects.box.view(count, -1, 1, 1, 4).unbind(-1)
     across, down = in_crop(box, angles, drops[:, None])
     is_in_crop = overlaps_crop(box, across, down, columns)
 
-    owners = torch.arange(len(sheet.opacity), device=drops.device)[:, None]
+    owners = torch.arange(len(sprites.opacity), device=drops.device)[:, None]
     across, down = (shares.expand_as(down).reshape(len(owners), -1) for shares in (across, down))
-    is_near = _sampled(sheet.inside_px.flatten(0, 1)[None, None], owners, across, down)[0] > -REACH_PX
-    return (is_near & (sheet.opacity[:, None] > 0)).view(count, -1, rows * columns) & is_in_crop.flatten(2)
+    is_near = _sampled(sprites.inside_px.flatten(0, 1)[None, None], owners, across, down)[0] > -REACH_PX
+    return (is_near & (sprites.opacity[:, None] > 0)).view(count, -1, rows * columns) & is_in_crop.flatten(2)
 
 
 def _in_blocks(maps: Tensor) -> Tensor:

@@ -33,7 +33,7 @@ from vidgen.models.vid2vid.generators.street_hd import (
     tracks,
 )
 from vidgen.models.vid2vid.generators.street_hd.catalog import CLIPS, MISTAKES, OBJECT_CROPS, SEQUENCES, TEXTURE_VIEWS
-from vidgen.models.vid2vid.generators.street_hd.foreground import Cast
+from vidgen.models.vid2vid.generators.street_hd.foreground import TrackState
 from vidgen.models.vid2vid.generators.street_hd.layers import BLOCK_PX
 from vidgen.models.vid2vid.generators.street_hd.network import Picture, StreetNetwork
 from vidgen.models.vid2vid.generators.street_hd.perception import Memory
@@ -106,7 +106,7 @@ class StreetHdModel(Vid2Vid):
     def first_memory(self, size: tuple[int, int]) -> dict[str, Tensor]:
         # The tracks lie beside the confirmed ones.
         both = torch.zeros(1, tracks.NUM_TRACKS, tracks.NUM_FIELDS + track_management.NUM_FIELDS)
-        return {**perception.first_memory(size), "tracks": both, "fits": Cast.empty().fits, "town": torch.zeros(1, 1)}
+        return {**perception.first_memory(size), "tracks": both, "fits": TrackState.empty().fits, "town": torch.zeros(1, 1)}
 
     def steps(self, look_ahead: int, fps: float) -> StreetSteps:
         return StreetSteps(self, self.network, look_ahead, 1 / fps)
@@ -121,9 +121,9 @@ class StreetHdModel(Vid2Vid):
         mask = grids.resized(blending.mask, picture.image.shape[2:])
         past = fast.past_of(picture.image, inputs.previous, picture.flow)
 
-        assert scene.cast is not None
-        both = torch.cat([scene.estimate.tracks.table, scene.cast.confirmed.table], dim=2)
-        fits = F.pad(scene.cast.fits, (0, 0, 0, tracks.NUM_TRACKS - scene.cast.fits.shape[1]))
+        assert scene.track_state is not None
+        both = torch.cat([scene.estimate.tracks.table, scene.track_state.confirmed.table], dim=2)
+        fits = F.pad(scene.track_state.fits, (0, 0, 0, tracks.NUM_TRACKS - scene.track_state.fits.shape[1]))
         memory = {**scene.estimate.memory, "tracks": both, "fits": fits, "town": town, **scene.report}
         return Drawing(
             picture.image, picture.flow, mask, past, memory=memory, extras=extras | {"mask_logits": blending.mask_logits}
@@ -141,7 +141,7 @@ class StreetHdModel(Vid2Vid):
         # While only the mask learns, all that precedes it may use the kernels.
         trains_mask = inputs.training is not None and MISTAKES in inputs.training.stage.mixture
         with torch.inference_mode() if trains_mask else nullcontext():
-            scene = self._scene(inputs, steps.chances_of(seed, town.device))
+            scene = self._scene(inputs, steps.latent_of(seed, town.device))
             picture = steps.picture_of(self.network, scene)
             clean = steps.picture_of(self.network, scene, inputs.now["surfaces_behind"].long()).image if trains_mask else None
         extras: dict[str, Tensor] = {}
@@ -151,28 +151,28 @@ class StreetHdModel(Vid2Vid):
         foreground = (picture.image - (1 - picture.opacity) * picture.background) / picture.opacity.clamp(min=1e-4)
         extras |= {"background": picture.background, "foreground": foreground, "opacity": picture.opacity}
         extras |= {"surfaces": picture.surfaces, "disparity": picture.disparity}
-        extras |= {"image": picture.image, "gains": picture.gains, "chances": scene.chances[None]}
+        extras |= {"image": picture.image, "gains": picture.gains, "latent": scene.latent[None]}
         extras |= {_MEMORY + name: value for name, value in inputs.memory.items() if name != "is_hit"}
         return scene, picture, town, extras
 
-    def _scene(self, inputs: FrameInputs, chances: Tensor) -> Scene:
+    def _scene(self, inputs: FrameInputs, latent: Tensor) -> Scene:
         """Read a frame, and confirm its tracks without any later frames."""
         labels, is_first = inputs.now["labels"], inputs.memory["town"][:, 0] == 0
         if inputs.raw_only is not None:
             is_first = is_first | inputs.raw_only.flatten()
         followed, before = inputs.memory["tracks"].split([tracks.NUM_FIELDS, track_management.NUM_FIELDS], dim=2)
         estimate = self.network.perceive(
-            labels, inputs.now.get("instances"), {**inputs.memory, "tracks": followed}, is_first, chances
+            labels, inputs.now.get("instances"), {**inputs.memory, "tracks": followed}, is_first, latent
         )
-        scene = Scene(labels, chances, estimate, inputs.now.get("brush"))
-        cast = Cast(ConfirmedTracks.of_table(before), inputs.memory["fits"])
-        return steps.decided(self.network, [scene], cast, look_ahead=0, interval_s=_USUAL_INTERVAL_S)
+        scene = Scene(labels, latent, estimate, inputs.now.get("brush"))
+        track_state = TrackState(ConfirmedTracks.of_table(before), inputs.memory["fits"])
+        return steps.decided(self.network, [scene], track_state, look_ahead=0, interval_s=_USUAL_INTERVAL_S)
 
     def explain(self, condition: Condition, output: Output) -> dict[str, Tensor]:
         """Draw the last frame again, from the memory that it began with."""
         memory = {name.removeprefix(_MEMORY): value[:, -1] for name, value in output.extras.items() if name.startswith(_MEMORY)}
         now = {name: value[:, -1] for name, value in condition.tensors.items() if name not in condition.whole_video}
-        scene = self._scene(FrameInputs(now, memory=memory), output.extras["chances"][0, -1])
+        scene = self._scene(FrameInputs(now, memory=memory), output.extras["latent"][0, -1])
         return steps.explanation_of(self.network, scene, output)
 
     # -- training -----------------------------------------------------------------------------------------------------

@@ -20,15 +20,15 @@ from flow.warp import in_frame
 from vidgen.models.networks.layers import without_autocast
 from vidgen.models.vid2vid.generators.street_hd import background, decoder, fast, grids, layers, outlines, perception, tracks
 from vidgen.models.vid2vid.generators.street_hd.catalog import CELL_PX, TEXTURE_SAMPLE_HEIGHT, TEXTURE_SAMPLES, Group, Surface
-from vidgen.models.vid2vid.generators.street_hd.foreground import Cast, Foreground
+from vidgen.models.vid2vid.generators.street_hd.foreground import Foreground, TrackState
 from vidgen.models.vid2vid.generators.street_hd.geometry import GeometryNetwork, Labels
-from vidgen.models.vid2vid.generators.street_hd.layers import Sheet
+from vidgen.models.vid2vid.generators.street_hd.layers import Sprites
 from vidgen.models.vid2vid.generators.street_hd.perception import Memory, SceneEstimate
 from vidgen.models.vid2vid.generators.street_hd.silhouettes import Maps
 from vidgen.models.vid2vid.generators.street_hd.textures import Textures
 from vidgen.models.vid2vid.generators.street_hd.track_management import ConfirmedTracks
 
-NUM_CHANCES = 3 * tracks.NUM_IDENTITIES
+LATENT_SIZE = 3 * tracks.NUM_IDENTITIES
 """How many random numbers choose a video's town, styles and paints."""
 
 
@@ -94,21 +94,19 @@ class StreetNetwork(nn.Module):
         self.shader = decoder.Shader()
         self.mask = decoder.MaskNetwork()
 
-    def perceive(
-        self, labels: Tensor, instances: Tensor | None, memory: Memory, is_first: Tensor, chances: Tensor
-    ) -> SceneEstimate:
+    def perceive(self, labels: Tensor, instances: Tensor | None, memory: Memory, is_first: Tensor, latent: Tensor) -> SceneEstimate:
         """Read one frame of N videos.
 
         Args:
             labels, instances: [N,H,W], with sides that are multiples of `layers.BLOCK_PX`.
             memory: that of the previous `SceneEstimate`, or `perception.first_memory`.
             is_first: bool [N], True where a video begins.
-            chances: [NUM_CHANCES] in 0..1, the same in all frames of a video.
+            latent: [LATENT_SIZE] in 0..1, the same in all frames of a video.
         """
         size = labels.shape[1], labels.shape[2]
         read = Labels.of(grids.looked_up(self.classes, grids.nearest(labels, grids.working_size(size))), instances)
         return perception.perceive(
-            self.geometry, read, memory, is_first, chances, size[0] / size[1], carries_places=self.carries_places
+            self.geometry, read, memory, is_first, latent, size[0] / size[1], carries_places=self.carries_places
         )
 
     def surfaces(self, labels: Tensor, estimate: SceneEstimate) -> Tensor:
@@ -116,22 +114,22 @@ class StreetNetwork(nn.Module):
         return fast.surfaces_of(self.classes, labels, estimate.is_confirmed, estimate.likeliest)
 
     def objects(
-        self, labels: Tensor, estimate: SceneEstimate, confirmed: ConfirmedTracks, before: Cast, chances: Tensor
-    ) -> tuple[Sheet, Cast]:
+        self, labels: Tensor, estimate: SceneEstimate, confirmed: ConfirmedTracks, before: TrackState, latent: Tensor
+    ) -> tuple[Sprites, TrackState]:
         """Shape the objects of one frame of N videos, within the outlines of their labels."""
         maps = Maps(labels, self.classes, estimate.instances)
-        found: tuple[Sheet, Cast] = self.foreground(confirmed, before, estimate, maps, chances.view(-1, 3)[:, :2])
+        found: tuple[Sprites, TrackState] = self.foreground(confirmed, before, estimate, maps, latent.view(-1, 3)[:, :2])
         return found
 
     def forward(
-        self, surfaces: Tensor, estimate: SceneEstimate, sheet: Sheet, chances: Tensor, *, keeps_background: bool = True
+        self, surfaces: Tensor, estimate: SceneEstimate, sprites: Sprites, latent: Tensor, *, keeps_background: bool = True
     ) -> Picture:
         """Draw the background and the objects of one frame of N videos. Unless it is kept, the background may get the objects."""
         size = surfaces.shape[1], surfaces.shape[2]
         frame_height, camera = size[0] / size[1], estimate.camera
         shares = shares_of(surfaces)
         with without_autocast(shares):
-            scenery = perception.scenery_of(estimate.memory, chances, size[1])
+            scenery = perception.scenery_of(estimate.memory, latent, size[1])
             colors, surfaces = fast.background_of(self.textures, surfaces, background.layout_of(scenery, shares, size[0]))
 
             # The flow follows from the depth at which the background is drawn.
@@ -146,7 +144,7 @@ class StreetNetwork(nn.Module):
         with without_autocast(shares):
             image, flow, *masks = fast.covered(
                 self.foreground.textures,
-                sheet,
+                sprites,
                 surfaces,
                 drawn.clone() if keeps_background else drawn,
                 grids.resized(size[1] * coarse_flow, size),
@@ -169,12 +167,12 @@ class StreetNetwork(nn.Module):
         mask = torch.sigmoid(logits) if fixed_mask is None else torch.full_like(logits, fixed_mask)
         return Blending(torch.where(grids.per_video(picture.is_new, mask) | (is_inside == 0), 1.0, mask), logits)
 
-    def checkerboards(self, picture: Picture, estimate: SceneEstimate, sheet: Sheet, chances: Tensor) -> Tensor:
+    def checkerboards(self, picture: Picture, estimate: SceneEstimate, sprites: Sprites, latent: Tensor) -> Tensor:
         """Show the texture coordinates of a picture's background and objects as checkerboards."""
         surfaces, size = picture.surfaces.long(), (picture.surfaces.shape[1], picture.surfaces.shape[2])
-        layout = background.layout_of(perception.scenery_of(estimate.memory, chances, size[1]), shares_of(surfaces), size[0])
+        layout = background.layout_of(perception.scenery_of(estimate.memory, latent, size[1]), shares_of(surfaces), size[0])
         image = background.coordinates_of(surfaces, layout).as_colors().transpose(0, 1)
-        return layers.draw(None, sheet, surfaces, image, picture.flow).image
+        return layers.draw(None, sprites, surfaces, image, picture.flow).image
 
 
 def shares_of(surfaces: Tensor) -> Tensor:

@@ -17,16 +17,16 @@ _SLACK_CELLS = 4
 """A point may miss a vehicle by so many cells of its crop, as one between its wheels does."""
 
 
-def meant(brush: Tensor, confirmed: ConfirmedTracks, sheet: layers.Sheet, frame_height: float) -> Tensor:
+def meant(brush: Tensor, confirmed: ConfirmedTracks, sprites: layers.Sprites, frame_height: float) -> Tensor:
     """Return the identity that each stroke means, [N,P]; -1 if it meets no vehicle.
 
     A point belongs to the nearest vehicle that is drawn there, or else to the one whose edge is closest.
     """
     x, y = (brush[:, None, :, axis] - 0.5 for axis in (0, 1))
-    inside_px = layers.distances_at(sheet, *grids.onto_cylinder(x, frame_height * y - sheet.horizon))
+    inside_px = layers.distances_at(sprites, *grids.onto_cylinder(x, frame_height * y - sprites.horizon))
     count, num_rows, _ = inside_px.shape
     is_vehicle = (families_of(confirmed.kind)[..., Family.VEHICLE, None] * confirmed.is_drawn)[:, :num_rows] > 0
-    is_near = is_vehicle & (inside_px > -_SLACK_CELLS * sheet.cell_px.view(count, -1, 1))
+    is_near = is_vehicle & (inside_px > -_SLACK_CELLS * sprites.cell_px.view(count, -1, 1))
     nearness = torch.arange(num_rows, 0, -1, device=brush.device)[:, None]
     rows = torch.where(is_near, torch.where(inside_px > 0, nearness, inside_px), -torch.inf).argmax(1)
     at_point = torch.where(is_near.any(1), confirmed.identity[..., 0].gather(1, rows), -1)

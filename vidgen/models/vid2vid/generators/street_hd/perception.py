@@ -86,7 +86,7 @@ def perceive(
     labels: Labels,
     memory: Memory,
     is_first: Tensor,
-    chances: Tensor,
+    latent: Tensor,
     frame_height: float,
     *,
     carries_places: bool = True,
@@ -103,7 +103,7 @@ def perceive(
         camera, precision, is_new = _follow_camera(geometry, before, now, memory, is_first, frame_height)
         probabilities = geometry.surface_logits.softmax(1)
         is_unplaced = is_new if carries_places else torch.ones_like(is_new)
-        starts_m = walls.NUM_LOTS * LOT_M * chances.view(-1, 3)[walls.NUM_LOTS :, 2]
+        starts_m = walls.NUM_LOTS * LOT_M * latent.view(-1, 3)[walls.NUM_LOTS :, 2]
         seen_road = ground.observe(geometry.lanes, _markings(geometry, labels.cells), starts_m[-2:])
         seen_walls = walls.observe(probabilities, geometry.log_scenery, camera, starts_m[: len(walls.LAYERS), None], frame_height)
         kept = Tracks.of_table(memory["tracks"] * ~grids.per_video(is_new, memory["tracks"]))
@@ -160,10 +160,10 @@ def camera_of(memory: Memory) -> Camera:
     return Camera(*memory["camera"].unbind(1))
 
 
-def scenery_of(memory: Memory, chances: Tensor, width: int) -> Scenery:
+def scenery_of(memory: Memory, latent: Tensor, width: int) -> Scenery:
     """Return the background of the frame that left this memory, for so many columns of pixels."""
     lots = walls.lots_of(Walls(*memory["walls"].unbind(1)), width)
-    town = chances.view(-1, 3)[: walls.NUM_LOTS, 2]
+    town = latent.view(-1, 3)[: walls.NUM_LOTS, 2]
     return Scenery(camera_of(memory), memory["heading"], lots, _road_of(memory), town)
 
 

@@ -13,9 +13,9 @@ from torch import Tensor
 from vidgen.models.networks import noise
 from vidgen.models.vid2vid.explanation import flow_colors
 from vidgen.models.vid2vid.generators.street_hd import grids, paints, perception, track_management
-from vidgen.models.vid2vid.generators.street_hd.foreground import Cast
-from vidgen.models.vid2vid.generators.street_hd.layers import Sheet
-from vidgen.models.vid2vid.generators.street_hd.network import NUM_CHANCES, Picture, StreetNetwork
+from vidgen.models.vid2vid.generators.street_hd.foreground import TrackState
+from vidgen.models.vid2vid.generators.street_hd.layers import Sprites
+from vidgen.models.vid2vid.generators.street_hd.network import LATENT_SIZE, Picture, StreetNetwork
 from vidgen.models.vid2vid.generators.street_hd.perception import Memory, SceneEstimate
 from vidgen.models.vid2vid.recurrence import Carry, Recurrence, frame_of
 from vidgen.types import Condition, Output
@@ -29,15 +29,16 @@ class Scene(NamedTuple):
 
     Attributes:
         brush: see `paints`; or None.
-        cast, sheet, painted: None until they are decided. The last is the identity that each stroke of the brush has met, or -1.
+        track_state, sprites: None until they are decided, like `painted`.
+        painted: the identity that each stroke of the brush has met, or -1.
     """
 
     labels: Tensor
-    chances: Tensor
+    latent: Tensor
     estimate: SceneEstimate
     brush: Tensor | None
-    cast: Cast | None = None
-    sheet: Sheet | None = None
+    track_state: TrackState | None = None
+    sprites: Sprites | None = None
     painted: Tensor | None = None
 
     @property
@@ -54,44 +55,44 @@ class Shown(NamedTuple):
     mask: Tensor
 
 
-def chances_of(seed: int, device: torch.device) -> Tensor:
-    """Draw the random numbers of a video."""
-    return noise.uniform_of_video([NUM_CHANCES], seed, offset=0).to(device)
+def latent_of(seed: int, device: torch.device) -> Tensor:
+    """Draw the latent vector of a video, uniform in 0..1."""
+    return noise.uniform_of_video([LATENT_SIZE], seed, offset=0).to(device)
 
 
-def decided(network: StreetNetwork, window: Sequence[Scene], before: Cast, look_ahead: int, interval_s: float) -> Scene:
+def decided(network: StreetNetwork, window: Sequence[Scene], before: TrackState, look_ahead: int, interval_s: float) -> Scene:
     """Confirm and shape the objects in the first of some consecutive scenes, and apply its brush. What follows a cut is ignored."""
     scene, estimate, identities = window[0], window[0].estimate, None
     later = itertools.takewhile(lambda other: not other.estimate.is_new.any(), window[1:])
     chosen = track_management.choose(
         [each.estimate.tracks for each in (scene, *later)], before.confirmed, estimate.is_new, look_ahead, interval_s
     )
-    sheet, cast = network.objects(scene.labels, estimate, chosen, before, scene.chances)
+    sprites, track_state = network.objects(scene.labels, estimate, chosen, before, scene.latent)
     if scene.brush is not None:  # the outlines tell which vehicle is meant, and its paint then changes its light
-        identities = paints.meant(scene.brush, chosen, sheet, scene.labels.shape[1] / scene.labels.shape[2])
-        sheet, cast = network.objects(
-            scene.labels, estimate, paints.painted(chosen, scene.brush, identities), before, scene.chances
+        identities = paints.meant(scene.brush, chosen, sprites, scene.labels.shape[1] / scene.labels.shape[2])
+        sprites, track_state = network.objects(
+            scene.labels, estimate, paints.painted(chosen, scene.brush, identities), before, scene.latent
         )
-    return scene._replace(cast=cast, sheet=sheet, painted=identities)
+    return scene._replace(track_state=track_state, sprites=sprites, painted=identities)
 
 
 def picture_of(network: StreetNetwork, scene: Scene, surfaces: Tensor | None = None, *, keeps_background: bool = True) -> Picture:
     """Draw a scene that is decided, with the surfaces that its labels show or with others."""
-    assert scene.sheet is not None
+    assert scene.sprites is not None
     surfaces = network.surfaces(scene.labels, scene.estimate) if surfaces is None else surfaces
-    picture: Picture = network(surfaces, scene.estimate, scene.sheet, scene.chances, keeps_background=keeps_background)
+    picture: Picture = network(surfaces, scene.estimate, scene.sprites, scene.latent, keeps_background=keeps_background)
     return picture
 
 
 def explanation_of(network: StreetNetwork, scene: Scene, output: Output) -> dict[str, Tensor]:
     """Return the parts of the last frame of an output as pictures in -1..1."""
-    assert scene.sheet is not None
+    assert scene.sprites is not None
     assert output.mask is not None
     picture, mask, frame = picture_of(network, scene), output.mask[:, -1], output.frames[:, -1]
     nearness = grids.resized((picture.disparity / _NEAR_DISPARITY).clamp(0, 1).sqrt(), frame.shape[2:])
     return {
         "depth": (2 * nearness - 1).expand_as(frame),
-        "places": network.checkerboards(picture, scene.estimate, scene.sheet, scene.chances),
+        "places": network.checkerboards(picture, scene.estimate, scene.sprites, scene.latent),
         "background": picture.background,
         "foreground": picture.image - (1 - picture.opacity) * picture.background,
         "flow": flow_colors(picture.flow),
@@ -107,26 +108,26 @@ class StreetSteps:
         self.look_ahead, self.interval_s = look_ahead, interval_s
         self._model, self._network = model, network
         self._memory: Memory | None = None
-        self._cast = Cast.empty(network.classes.device)
+        self._track_state = TrackState.empty(network.classes.device)
         self._carry: Carry | None = None
         self._output: Output | None = None
 
     def read(self, condition: Condition) -> Scene:
         now = frame_of(condition, 0)
         labels, is_first = now["labels"], self._memory is None
-        chances = chances_of(noise.seed_of(now["noise"]) if "noise" in now else 0, labels.device)
+        latent = latent_of(noise.seed_of(now["noise"]) if "noise" in now else 0, labels.device)
         if self._memory is None:
             blank = perception.first_memory((labels.shape[1], labels.shape[2]))
             self._memory = {name: zeros.to(labels.device) for name, zeros in blank.items()}
         begins = torch.tensor([is_first], device=labels.device)
-        estimate = self._network.perceive(labels, now.get("instances"), self._memory, begins, chances)
+        estimate = self._network.perceive(labels, now.get("instances"), self._memory, begins, latent)
         self._memory = estimate.memory
-        return Scene(labels.to(torch.int16), chances, estimate, now.get("brush"))  # it waits for the later frames
+        return Scene(labels.to(torch.int16), latent, estimate, now.get("brush"))  # it waits for the later frames
 
     def decide(self, window: Sequence[Scene]) -> Scene:
-        scene = decided(self._network, window, self._cast, self.look_ahead, self.interval_s)
-        assert scene.cast is not None
-        self._cast = scene.cast
+        scene = decided(self._network, window, self._track_state, self.look_ahead, self.interval_s)
+        assert scene.track_state is not None
+        self._track_state = scene.track_state
         return scene
 
     def draw(self, decision: Scene) -> tuple[Scene, Picture]:

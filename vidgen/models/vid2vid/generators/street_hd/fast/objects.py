@@ -20,7 +20,7 @@ from vidgen.models.vid2vid.generators.street_hd.layers import (
     NUM_LAYERS,
     REACH_PX,
     Covered,
-    Sheet,
+    Sprites,
     coverage,
     flow_at,
     in_crop,
@@ -35,11 +35,11 @@ from vidgen.models.vid2vid.generators.street_hd.textures import Textures
 _NUM_PIXELS = BLOCK_PX**2
 _ACROSS, _DOWN, _DISTANCE, _SHADOW, _GAIN, _SHEEN, _STEP_ACROSS, _STEP_DOWN = range(8)
 _NUM_FIELDS = 8
-"""Those of `Sheet.maps`."""
+"""Those of `Sprites.maps`."""
 
 
 class _Objects(NamedTuple):
-    """The K objects of one frame; see `Sheet`.
+    """The K objects of one frame; see `Sprites`.
 
     Attributes:
         maps, inside_px: [K,h,w,_NUM_FIELDS] and [K,h,w,1].
@@ -60,7 +60,7 @@ class _Objects(NamedTuple):
 
 
 class _Positions(NamedTuple):
-    """Where the pixels of a frame lie: see `grids.positions` and `Sheet.on_cylinder`. The last two are for the blocks."""
+    """Where the pixels of a frame lie: see `grids.positions` and `Sprites.on_cylinder`. The last two are for the blocks."""
 
     x: Any
     y: Any
@@ -87,29 +87,29 @@ class _Block(NamedTuple):
     lookups: Lookups
 
 
-def covered(textures: Textures, sheet: Sheet, surfaces: Tensor, image: Tensor, flow: Tensor) -> Covered:
+def covered(textures: Textures, sprites: Sprites, surfaces: Tensor, image: Tensor, flow: Tensor) -> Covered:
     """See `layers.draw`. The kernel writes into the image and the flow."""
-    if not choice.suit(image, flow, sheet.maps, textures.detail):
-        return layers.draw(textures, sheet, surfaces, image, flow)
+    if not choice.suit(image, flow, sprites.maps, textures.detail):
+        return layers.draw(textures, sprites, surfaces, image, flow)
     count, height, width = surfaces.shape
     require_shape(image, count, 3, height - height % BLOCK_PX, width - width % BLOCK_PX)
     require_shape(flow, count, 2, *image.shape[2:])
     require_shape(surfaces, count, *image.shape[2:])
-    require_shape(sheet.maps, 1, _NUM_FIELDS, len(sheet.opacity) * CROP_SIZE[0], CROP_SIZE[1])
+    require_shape(sprites.maps, 1, _NUM_FIELDS, len(sprites.opacity) * CROP_SIZE[0], CROP_SIZE[1])
     objects = _Objects(
-        maps=sheet.maps[0].permute(1, 2, 0).unflatten(0, (-1, CROP_SIZE[0])),
-        inside_px=sheet.inside_px[..., None],
-        boxes=sheet.objects.box,
-        regions=textures.regions.T[sheet.objects.style],
-        paints=sheet.objects.paint,
-        tints=sheet.objects.tint,
-        motions=width * sheet.motions,
-        opacity=sheet.opacity,
-        cell_px=sheet.cell_px,
-        is_solid=is_solid(sheet.objects.style),
+        maps=sprites.maps[0].permute(1, 2, 0).unflatten(0, (-1, CROP_SIZE[0])),
+        inside_px=sprites.inside_px[..., None],
+        boxes=sprites.objects.box,
+        regions=textures.regions.T[sprites.objects.style],
+        paints=sprites.objects.paint,
+        tints=sprites.objects.tint,
+        motions=width * sprites.motions,
+        opacity=sprites.opacity,
+        cell_px=sprites.cell_px,
+        is_solid=is_solid(sprites.objects.style),
     )
-    (x, y), (angles, drops) = grids.positions(surfaces, height / width), sheet.on_cylinder(surfaces)
-    block_angles, block_drops = sheet.on_cylinder(surfaces[:, ::BLOCK_PX, ::BLOCK_PX])
+    (x, y), (angles, drops) = grids.positions(surfaces, height / width), sprites.on_cylinder(surfaces)
+    block_angles, block_drops = sprites.on_cylinder(surfaces[:, ::BLOCK_PX, ::BLOCK_PX])
 
     opacity, cover = image.new_zeros(2, count, 1, height, width)
     owners = torch.zeros_like(cover, dtype=torch.uint8)

@@ -28,7 +28,7 @@ _WEATHERS = (None, "rain", "sun")
 _TREMBLE_PX = (0.8, 2.5)
 
 
-def paint_drill(library: Library, size: Size, seed: int) -> Iterator[Layers]:
+def paint_clip(library: Library, size: Size, seed: int) -> Iterator[Layers]:
     """Yield the moments of one drive. Their "frames" tremble, and their "target" does not."""
     random = np.random.default_rng(seed)
     nearest = nearest_classes(TABLE.names, library.class_names)

@@ -82,6 +82,21 @@ def test_views_are_blended_by_their_weights_within_the_hole():
     assert not result[:3].any()
 
 
+@pytest.mark.parametrize(("grid", "size"), [((9, 14), (9, 14)), ((9, 14), (10, 15)), ((9, 14), (56, 85)), ((80, 120), (160, 240))])
+def test_views_that_show_scattered_cells_are_blended_as_if_sampled_everywhere(grid, size):
+    random = np.random.default_rng(0)
+    frame, *images = random.integers(0, 256, (3, *size, 3), np.uint8)
+    weights = np.float32(random.random((2, *grid)) < 0.5)
+    flow, offset = np.zeros((*grid, 2), np.float32), np.zeros((*grid, 3), np.float32)
+    shown = [
+        views.View(image.copy, flow, weight, weight, np.ones(3), offset) for image, weight in zip(images, weights, strict=True)
+    ]
+
+    first, second, covered = (cv2.resize(field, size[::-1])[..., None] for field in (*weights, weights.max(axis=0)))
+    mean = (first * images[0] + second * images[1]) / np.maximum(first + second, 1e-9)
+    assert np.abs(views.blended(frame, shown, np.ones(grid, bool)) - (frame + covered * (mean - frame))).max() < 2
+
+
 def test_light_is_lost_only_if_red_and_green_both_are():
     lit = np.full((8, 8, 3), 190, np.float32)
     assert shadows.lost_light(lit * 0 + np.float32((90, 90, 190)), lit) == pytest.approx(math.log(2))

@@ -10,6 +10,7 @@ If the camera stands, far frames fit as well as near ones, so those are preferre
 
 import functools
 import itertools
+import math
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -18,7 +19,6 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from vidgen.media.imaging.areas import box_of, scaled_box
 from vidgen.media.imaging.interpolation import interpolated
 from vidgen.media.imaging.masks import blurred, distance_to, feathered, grown
 from vidgen.media.imaging.motion import stays_inside, warp
@@ -54,6 +54,8 @@ _FULL_ALPHA = 0.5
 """The sum of alphas from which views cover a cell."""
 _NEGLIGIBLE_SHARE = 0.01
 """Of the sum of weights. A view with less is not sampled."""
+_TILES_AT_ONCE = 8192
+"""Bounds the memory, and keeps within the 32,767 rows that OpenCV samples."""
 
 
 class Link(NamedTuple):
@@ -94,6 +96,7 @@ class Views:
         self._foreground = foreground
         self._motion = foreground.motion
         self._flows = functools.lru_cache(CACHED_FRAMES)(functools.partial(self._motion.completed_flow, holes=foreground.cells))
+        self._movers = functools.lru_cache(2 * REACH_FRAMES)(self._find_movers)
 
     def prepare(self, index: int) -> None:
         """Estimate the flow around the first frame that is asked for, which takes long enough to show progress."""
@@ -205,7 +208,7 @@ class Views:
         weight *= np.maximum(1 - warp(self._movers(link.frame), link.flow), _MOVER_WEIGHT)
         return View(pixels, link.flow, alpha, weight, gain, offset)
 
-    def _movers(self, index: int) -> np.ndarray:
+    def _find_movers(self, index: int) -> np.ndarray:
         """Where something moves that is not known as foreground, float32 [h,w] in 0..1."""
         known = grown(self._foreground.cells(index), FLOW_SPILL_CELLS)
         return blurred(grown(self._motion.moving(index) & ~known, FLOW_SPILL_CELLS), 1)
@@ -218,32 +221,62 @@ def coverage(views: Sequence[View], hole: np.ndarray) -> np.ndarray:
 
 
 def blended(frame: np.ndarray, views: Sequence[View], hole: np.ndarray) -> np.ndarray:
-    """A frame with the weighted mean of some views over its hole, at full size."""
-    mean = frame.copy()
-    total = np.zeros(frame.shape[:2], np.float32)
+    """A frame with the weighted mean of some views over its hole, at full size.
+
+    A view mostly shows a thin band along the object's outline. So it is sampled tile by tile, only where it counts.
+    """
+    result = frame.copy()
     # However many views there are, the one with most weight is not negligible.
     negligible = sum(view.weight for view in views) / max(1 / _NEGLIGIBLE_SHARE, 2 * len(views))
-    for view in views:
-        if (cells := box_of(grown(hole & (view.weight > negligible), 1))) is None:
-            continue
-        box = scaled_box(cells, hole.shape, frame.shape)
-        pixels, weight = _sampled(view, box, frame.shape)
-        total[box] += weight
-        mean[box] = over(mean[box], pixels, weight / np.maximum(total[box], 1e-30))  # a running mean
-    return over(frame, mean, resized(coverage(views, hole), frame.shape))
+    counted = [_tiles_at(hole & (view.weight > negligible)) for view in views]
+    covered = coverage(views, hole)
+    shown = np.argwhere(_tiles_at(covered > 0))
+    for start in range(0, len(shown), _TILES_AT_ONCE):
+        rows, columns = shown[start : start + _TILES_AT_ONCE].T
+        pixels = _pixels_of(rows, columns, hole.shape, frame.shape)
+        places = cv2.transform(pixels.astype(np.float32), _between_grids(frame.shape, hole.shape))
+        own = frame[pixels[..., 1], pixels[..., 0]]
+        mean, total = own.copy(), np.zeros(own.shape[:2], np.float32)
+        for view, tiles in zip(views, counted, strict=True):
+            if len(chosen := np.flatnonzero(tiles[rows, columns])):
+                colors, weight = _sampled(view, places[chosen])
+                total[chosen] += weight
+                mean[chosen] = over(mean[chosen], colors, weight / np.maximum(total[chosen], 1e-30))  # a running mean
+        result[pixels[..., 1], pixels[..., 0]] = over(own, mean, _at(covered, places))
+    return result
 
 
-def _sampled(view: View, box: tuple[slice, slice], size: tuple[int, ...]) -> tuple[np.ndarray, np.ndarray]:
-    """The colors and the weight of a view in a box of a frame of (height, width)."""
-    rows, columns = box
-    corner = columns.start, rows.start
-    pixels_per_cell = np.divide(size[:2], view.weight.shape)[::-1]
-    box_to_grid = np.column_stack([np.diag(1 / pixels_per_cell), np.add(corner, 0.5) / pixels_per_cell - 0.5])
+def _tiles_at(cells: np.ndarray) -> np.ndarray:
+    """The tiles into which some cells are interpolated, bool [h+1,w+1]. A tile lies between the centers of four cells."""
+    padded = np.pad(cells, 1)
+    return np.asarray(padded[:-1, :-1] | padded[:-1, 1:] | padded[1:, :-1] | padded[1:, 1:])
 
-    def in_box(field: np.ndarray) -> np.ndarray:
-        sides = columns.stop - columns.start, rows.stop - rows.start
-        return cv2.warpAffine(field, box_to_grid, sides, None, cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP, cv2.BORDER_REPLICATE)
 
-    flow_from_box = cv2.transform(view.flow, np.column_stack([np.diag(pixels_per_cell), corner]))
-    pixels = warp(view.pixels(), in_box(flow_from_box), cv2.INTER_CUBIC)
-    return cv2.add(cv2.transform(pixels, np.diag(view.gain)), in_box(view.offset), dtype=cv2.CV_8U), in_box(view.weight)
+def _pixels_of(rows: np.ndarray, columns: np.ndarray, grid: tuple[int, ...], size: tuple[int, ...]) -> np.ndarray:
+    """The (x, y) of the pixels in N tiles, int [N,P,2]. Tiles with fewer than P pixels repeat some."""
+
+    def along(tiles: np.ndarray, num_cells: int, length: int) -> np.ndarray:
+        side = length / num_cells
+        first, stop = (np.ceil((tiles[:, None] + edge) * side - 0.5).astype(int) for edge in (-0.5, 0.5))
+        return np.minimum(first + np.arange(math.ceil(side)), stop - 1).clip(0, length - 1)
+
+    x, y = along(columns, grid[1], size[1]), along(rows, grid[0], size[0])
+    return np.dstack([np.tile(x, y.shape[1]), y.repeat(x.shape[1], axis=1)])
+
+
+def _between_grids(size: tuple[int, ...], other: tuple[int, ...]) -> np.ndarray:
+    """The affine map [2,3] of (x, y) in an image of one (height, width) to the same place at another."""
+    scale = np.divide(other[:2], size[:2])[::-1]
+    return np.column_stack([np.diag(scale), (scale - 1) / 2])
+
+
+def _sampled(view: View, places: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """The colors and the weight of a view at some (x, y) of the grid, float32 [N,P,2]."""
+    image = view.pixels()
+    sources = cv2.transform(places + _at(view.flow, places), _between_grids(view.weight.shape, image.shape))
+    colors = cv2.transform(_at(image, sources, cv2.INTER_CUBIC), np.diag(view.gain))
+    return cv2.add(colors, _at(view.offset, places), dtype=cv2.CV_8U), _at(view.weight, places)
+
+
+def _at(image: np.ndarray, places: np.ndarray, interpolation: int = cv2.INTER_LINEAR) -> np.ndarray:
+    return cv2.remap(image, places, None, interpolation, borderMode=cv2.BORDER_REPLICATE)

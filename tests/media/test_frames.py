@@ -300,8 +300,6 @@ def test_a_failure_half_way_leaves_the_old_output_and_no_litter(tmp_path, name):
 def test_an_output_that_exists_is_replaced_only_on_demand(tmp_path):
     write(tmp_path / "a.mkv", media_clips.smooth_frames(2))
     with pytest.raises(OutputError, match="exists already"):
-        frames.check_output(tmp_path / "a.mkv")
-    with pytest.raises(OutputError, match="exists already"):
         write(tmp_path / "a.mkv", media_clips.smooth_frames(3))
     write(tmp_path / "a.mkv", media_clips.smooth_frames(3), overwrite=True)
     assert len(list(frames.open_source(tmp_path / "a.mkv"))) == 3
@@ -353,8 +351,6 @@ def test_outputs_that_cannot_be_written_are_refused_before_any_work(tmp_path, mo
     monkeypatch.chdir(tmp_path)
     (tmp_path / "notes.txt").touch()
     (tmp_path / "folder.mp4").mkdir()
-    with pytest.raises(error, match=message):
-        frames.check_output(name)
     with pytest.raises(error, match=message):
         write(name, media_clips.smooth_frames(1))
 

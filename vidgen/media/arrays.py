@@ -281,10 +281,7 @@ def _kept(item: Any) -> Any:
 
 
 def _palette(item: Any) -> np.ndarray | None:
-    if not isinstance(item, images.PillowImage) or item.mode != "P":
-        return None
-    colors = np.array(item.getpalette(), np.uint8).reshape(-1, _RGB)
-    return np.pad(colors, ((0, 256 - len(colors)), (0, 0)))
+    return images.palette_of(item) if isinstance(item, images.PillowImage) and item.mode == "P" else None
 
 
 def _only_frame(array: np.ndarray, name: str) -> np.ndarray:

@@ -7,7 +7,7 @@ from typing import Any, TypeGuard
 
 import numpy as np
 
-from vidgen.media.sources import Frame, FrameSource, ImageSource, MappedSource, check_range
+from vidgen.media.sources import Frame, FrameSource, ImageSource, MappedSource
 
 SAME_RATE = 0.01
 """Rates that differ by this share count as one, such as 24 and 23.976."""
@@ -95,9 +95,6 @@ class RetimedSource(MappedSource):
         self._indices = list(_shown(spans, fps, whole.frame_rate))[:num_frames]
         self.frame_rate, self.time_base, self.num_frames, self.frame_names = fps, 1 / fps, len(self._indices), None
 
-    def change(self, pixels: np.ndarray) -> np.ndarray:
-        return pixels
-
     def __iter__(self) -> Iterator[Frame]:
         return self.between(0, self.count())
 
@@ -111,8 +108,7 @@ class RetimedSource(MappedSource):
         return FrameSource.index_at(self, seconds)
 
     def read(self, start: int, stop: int) -> list[Frame]:
-        check_range(self.name, start, stop, self.count())
-        return list(self.between(start, stop))
+        return FrameSource.read(self, start, stop)
 
     def between(self, start: int, stop: int) -> Iterator[Frame]:
         chosen, tick = self._indices[start:stop], start

@@ -123,7 +123,7 @@ class Conversion:
     def side_data(self, frame: Any, name: str) -> bytes | None:
         """What a frame carries besides its pixels, by FFmpeg's name for it."""
         if self._codec in ("png", "apng"):  # PyAV would free the name of a PNG's profile twice, and crash
-            self._profile_remover = self._profile_remover or _profile_remover(frame)
+            self._profile_remover = self._profile_remover or filter_for(frame, "sidedata", "mode=delete:type=ICC_PROFILE")
             self._profile_remover.push(frame)
             frame = self._profile_remover.pull()
         # `frame.side_data` makes a reference cycle, so hundreds of frames would wait for the garbage collector.
@@ -204,11 +204,13 @@ class Conversion:
         return slice(0, frame.height), slice(0, frame.width)
 
 
-def _profile_remover(frame: Any) -> Graph:
+def filter_for(frame: Any, name: str, arguments: str) -> Graph:
+    """One of FFmpeg's filters, for frames like this one."""
     graph = Graph()
     graph.threads = 1
-    source = graph.add_buffer(width=frame.width, height=frame.height, format=frame.format, time_base=Fraction(1))
-    graph.link_nodes(source, graph.add("sidedata", "mode=delete:type=ICC_PROFILE"), graph.add("buffersink")).configure()
+    layout = f"video_size={frame.width}x{frame.height}:pix_fmt={frame.format.name}:time_base=1"
+    source = graph.add("buffer", f"{layout}:colorspace={int(frame.colorspace)}:range={int(frame.color_range)}")
+    graph.link_nodes(source, graph.add(name, arguments), graph.add("buffersink")).configure()
     return graph
 
 

@@ -15,6 +15,7 @@ from vidgen.errors import InputError
 from vidgen.media import images, paths
 from vidgen.media.color import to_uint8
 from vidgen.media.frames import FOLDER_FRAME_RATE, FrameSource, MappedSource, open_source
+from vidgen.media.label_images import channels, narrow_codes_of
 from vidgen.media.layers import Layer, MapKind
 from vidgen.media.sources import ArraySource
 from vidgen.system import durable
@@ -94,8 +95,8 @@ def is_gray(pixels: np.ndarray) -> bool:
     if pixels.ndim == 2:
         return True
     step = max(1, len(pixels) // _SAMPLE_SIDE)
-    channels = np.nan_to_num(pixels[::step, ::step, :3].astype(np.float32), posinf=0, neginf=0)
-    return bool(np.ptp(channels, axis=2).mean() <= _MAX_COLOR_SHARE * np.ptp(channels))
+    sample = np.nan_to_num(pixels[::step, ::step, :3].astype(np.float32), posinf=0, neginf=0)
+    return bool(np.ptp(sample, axis=2).mean() <= _MAX_COLOR_SHARE * np.ptp(sample))
 
 
 def nearest_color_map(pixels: np.ndarray) -> tuple[float, int, str]:
@@ -135,26 +136,21 @@ def to_numbers(pixels: np.ndarray, coloring: str) -> np.ndarray:
         return np.atleast_3d(pixels)[..., 0].astype(np.float32)
     if coloring in COLOR_MAPS:
         return _match_colors(pixels, coloring)[0].astype(np.float32)
-    return _pack(pixels if coloring == CARLA else pixels[..., ::-1]).astype(np.float32)
+    return narrow_codes_of(pixels[..., ::-1] if coloring == CARLA else pixels).astype(np.float32)
 
 
 def from_numbers(numbers: np.ndarray, coloring: str) -> np.ndarray:
     """Return the colors, uint8 [H,W,3], that stand for numbers [H,W] in CARLA's code or in a color map."""
     if coloring in COLOR_MAPS:
         return cv2.applyColorMap(np.rint(numbers).clip(0, 255).astype(np.uint8), COLOR_MAPS[coloring])[..., ::-1].copy()
-    codes = np.rint(numbers).clip(0, 2**24 - 1).astype(np.int32)
-    return np.dstack([codes >> shift & 255 for shift in ((0, 8, 16) if coloring == CARLA else (16, 8, 0))]).astype(np.uint8)
-
-
-def _pack(pixels: np.ndarray) -> np.ndarray:
-    low, middle, high = np.moveaxis(pixels.astype(np.int32), -1, 0)
-    return low | middle << 8 | high << 16
+    colors = channels(np.rint(numbers).clip(0, 2**24 - 1).astype(np.int32))
+    return (colors[..., ::-1] if coloring == CARLA else colors).astype(np.uint8)
 
 
 def _match_colors(pixels: np.ndarray, color_map: str) -> tuple[np.ndarray, np.ndarray]:
     """Find the nearest level of a color map for each pixel, and its distance; [H,W] both."""
     palette = cv2.applyColorMap(np.arange(256, dtype=np.uint8)[None], COLOR_MAPS[color_map])[0, :, ::-1]
-    _, first, places = np.unique(_pack(pixels).ravel(), return_index=True, return_inverse=True)
+    _, first, places = np.unique(narrow_codes_of(pixels).ravel(), return_index=True, return_inverse=True)
     colors = pixels.reshape(-1, 3)[first]
     distances, levels = cv2.batchDistance(colors.astype(np.float32), palette.astype(np.float32), cv2.CV_32F, K=1)
     return levels[places].reshape(pixels.shape[:2]), distances[places].reshape(pixels.shape[:2])

@@ -79,33 +79,10 @@ _VP9 = {"draft": {"crf": "40", "cpu-used": "6"}, "good": {"crf": "24", "cpu-used
 _FFV1 = {"level": "3", "slices": "4", "slicecrc": "1", "g": "1"}
 
 
-def encoding_for(
-    suffix: str,
-    quality: Quality,
-    pixels: np.ndarray,
-    kind: FrameKind,
-    color: Color = SRGB,
-    presentation: Presentation = PLAIN,
-    pixel_aspect: Fraction = Fraction(1),
-) -> Encoding:
-    """The best encoding of `pixels` for a file with this suffix.
-
-    Raises:
-        InputError: labels anywhere but in .mkv, or a quality that the format lacks.
-    """
-    if kind == "labels":
-        if suffix != ".mkv":
-            raise InputError(
-                f"{suffix}: cannot store label maps, since this format changes label ids",
-                hint="write labels to .mkv or to a folder of PNG files",
-            )
-        formats = {
-            (2, "uint8"): "gray",
-            (2, "uint16"): f"gray{color.bits if color.bits in (10, 12) else 16}le",
-            (3, "uint8"): "bgr0",
-        }
-        return Encoding("ffv1", formats[pixels.ndim, str(pixels.dtype)], _FFV1)
-    return encoding_of(suffix, quality, pixels.shape[:2], color, pixels.shape[2] == 4, presentation, pixel_aspect)
+def _exact_encoding(pixels: np.ndarray, color: Color) -> Encoding:
+    """The encoding of ids, colors or stored numbers, for .mkv."""
+    gray = "gray" if pixels.dtype == np.uint8 else f"gray{color.bits if color.bits in (10, 12) else 16}le"
+    return Encoding("ffv1", gray if pixels.ndim == 2 else "bgr0", _FFV1)
 
 
 def encoding_of(
@@ -385,10 +362,15 @@ class VideoWriter:
     def _start(self, pixels: np.ndarray, pts: int) -> None:
         self._delay = max(0, -pts)  # times below 0 would make an edit list that hides the frame
         self._start_time = max(0, pts) * self.time_base
-        self._encoding = encoding = encoding_for(
-            self.suffix, self.quality, pixels, self.kind, self.color, self.presentation, self.pixel_aspect
-        )
-        self._stored = encoding.color_for(self.color) if self.kind == "pictures" else SRGB
+        if self.kind == "labels":
+            encoding, self._stored = _exact_encoding(pixels, self.color), SRGB
+        else:
+            has_alpha = pixels.shape[2] == 4
+            encoding = encoding_of(
+                self.suffix, self.quality, pixels.shape[:2], self.color, has_alpha, self.presentation, self.pixel_aspect
+            )
+            self._stored = encoding.color_for(self.color)
+        self._encoding = encoding
         height, width = pixels.shape[:2]
         self._margin = (height % 2, width % 2) if encoding.even else (0, 0)
         muxer = file_types.VIDEOS[self.suffix].writer

@@ -21,7 +21,6 @@ from vidgen.media.sinks import (
     OUTPUT_SUFFIXES,
     FrameSink,
     check_alpha,
-    check_output,
     open_sink,
     output_place,
     sidecar_path,
@@ -57,7 +56,6 @@ __all__ = [
     "VideoSource",
     "accepting_damage",
     "check_alpha",
-    "check_output",
     "files_read",
     "float_files",
     "folder_rate",
@@ -81,11 +79,8 @@ _accepts_damage = ContextVar("accepts_damage", default=False)
 @contextmanager
 def accepting_damage(is_allowed: bool) -> Iterator[None]:
     """Within the context, `open_source` has `allow_truncated` if that is allowed; for a command whose steps each open the clip."""
-    token = _accepts_damage.set(is_allowed)
-    try:
+    with _accepts_damage.set(is_allowed):
         yield
-    finally:
-        _accepts_damage.reset(token)
 
 
 def open_source(
@@ -176,10 +171,7 @@ def is_float_file(path: Path) -> bool:
 
 def float_files(location: str) -> list[Path]:
     """List the NumPy, PFM or OpenEXR files that a name stands for, unless it stands for more images. Those are their previews."""
-    if os.path.lexists(location):
-        found = paths.list_folder(Path(location)) if os.path.isdir(location) else [Path(location)]
-    else:
-        found = paths.matching_pattern(location) if paths.is_pattern(location) else paths.matching_glob(location)
+    found = paths.entries_at(location)
     floats = list(filter(is_float_file, found))
     return floats if len(floats) >= sum(map(images.is_image, found)) else []
 
@@ -189,11 +181,7 @@ def _array_files(path: Path) -> list[Path]:
     if path.is_dir():
         arrays = list(filter(label_arrays.is_array, paths.list_folder(path))) if any(path.glob("*.np[yz]")) else []
         return arrays if arrays and not folders.clips_in(path, nested=False) else []
-    if not label_arrays.is_array(path):
-        return []
-    if os.path.lexists(path):
-        return [path]
-    return paths.matching_pattern(str(path)) if paths.is_pattern(str(path)) else paths.matching_glob(str(path))
+    return paths.entries_at(str(path)) if label_arrays.is_array(path) else []
 
 
 def _check_kind(path: Path) -> None:
@@ -274,13 +262,15 @@ def _clips_matching(pattern: str, nested: bool) -> list[Path]:
 def _clips_in(folder: Path, nested: bool) -> list[Path]:
     clips = folders.clips_in(folder, nested=nested)
     if not clips:
-        if file_types.is_model(folder):
-            raise InputError(
-                f"{paths.display(folder)}: is {file_types.kind_of(folder)}; a video or a folder of images was expected"
-            )
+        _check_no_model(folder)
         others = _foreign_among(folder)
         raise InputError(f"{paths.display(folder)}: holds no images, no videos and no folders of images{others}")
     return clips
+
+
+def _check_no_model(folder: Path) -> None:
+    if file_types.is_model(folder):
+        raise InputError(f"{paths.display(folder)}: is {file_types.kind_of(folder)}; a video or a folder of images was expected")
 
 
 def _foreign_among(folder: Path) -> str:
@@ -300,10 +290,7 @@ def _image_files(path: Path) -> list[Path] | None:
     if path.is_dir():
         pictures = folders.frames_in(path)
         if len(pictures) < 2 and (clips := folders.clips_in(path)) != [path]:  # one image may be a cover
-            if file_types.is_model(path):
-                raise InputError(
-                    f"{paths.display(path)}: is {file_types.kind_of(path)}; a video or a folder of images was expected"
-                )
+            _check_no_model(path)
             if clips:
                 hint = f"give one of its clips, such as {paths.display(quoted(clips[0]))}"
                 raise InputError(
@@ -339,11 +326,8 @@ def files_read(where: str | Path) -> list[Path]:
         return []
     if arrays := _array_files(Path(location)):
         return [*filter(Path.is_dir, [Path(location)]), *arrays]
-    if not os.path.lexists(location):
-        if _is_image_pattern(location):
-            return paths.matching_pattern(location)
-        if paths.is_glob(location):
-            return paths.matching_glob(location)
+    if _is_image_pattern(location) or (paths.is_glob(location) and not os.path.lexists(location)):
+        return paths.entries_at(location)
     path = Path(location)
     return (
         [path, *(file for file in paths.list_folder(path) if _is_frame(file) or is_float_file(file))] if path.is_dir() else [path]

@@ -122,13 +122,7 @@ def is_read_as_film(path: Path, layer: Layer | None) -> bool:
 
 def is_still(path: Path) -> bool:
     """Whether `path` is the file of one image: it has the suffix of an image, or is a GIF without animation."""
-    if path.suffix.lower() != ".gif":
-        return is_image(path) and path.is_file()
-    try:
-        with Image.open(path, formats=("GIF",)) as image:
-            return not getattr(image, "is_animated", False)
-    except Exception:  # reading the file will report the error
-        return False
+    return _is_animated(path) is False if path.suffix.lower() == ".gif" else is_image(path) and path.is_file()
 
 
 def is_animation_name(path: Path) -> bool:
@@ -138,13 +132,14 @@ def is_animation_name(path: Path) -> bool:
 
 def is_animation(path: Path) -> bool:
     """Whether `path` is a .apng, or a .png or .webp that holds several images."""
-    if path.suffix.lower() not in (".apng", ".png", ".webp") or not path.is_file():
-        return False
-    try:
-        with Image.open(path, formats=("PNG", "WEBP")) as image:
-            return is_animation_name(path) or getattr(image, "n_frames", 1) > 1
-    except Exception:  # reading the file will report the error
-        return is_animation_name(path)
+    return path.is_file() and (is_animation_name(path) or (path.suffix.lower() in (".png", ".webp") and bool(_is_animated(path))))
+
+
+def _is_animated(path: Path) -> bool | None:
+    """None for a file that cannot be opened. Reading it will tell why."""
+    with suppress(Exception), Image.open(path, formats=("GIF", "PNG", "WEBP")) as image:
+        return bool(image.is_animated)  # type: ignore[attr-defined]
+    return None
 
 
 def is_whole_animation(path: Path) -> bool:
@@ -593,7 +588,7 @@ def read_label_image(path: Path) -> tuple[np.ndarray, np.ndarray | None]:
         _load(path, image)
         pixels = np.array(image)
         if image.mode == "P":
-            return pixels, _palette_of(image)
+            return pixels, palette_of(image)
         if image.mode == "L":
             return _unscaled(pixels, top, 255), GRAY_LEVELS if top in (None, 255) else _ramp(top)
         if image.mode in _SIXTEEN_BIT_MODES:
@@ -617,7 +612,8 @@ def read_label_image(path: Path) -> tuple[np.ndarray, np.ndarray | None]:
         raise InputError(f"{name}: a label map of mode {image.mode}; expected gray or palette ids (8 or 16 bit) or RGB colors")
 
 
-def _palette_of(image: Image.Image) -> np.ndarray:
+def palette_of(image: Image.Image) -> np.ndarray:
+    """The palette of an indexed image, as `read_label_image` gives it."""
     stated = np.array(image.getpalette("RGB") or [], np.uint8).reshape(-1, 3)
     if np.array_equal(stated, GRAY_LEVELS[: len(stated)]):
         return GRAY_LEVELS

@@ -66,9 +66,6 @@ class _Restored(MappedSource):
         super().__init__(whole)
         self._restorer, self._expected = restorer, expected
 
-    def change(self, pixels: np.ndarray) -> np.ndarray:
-        return self._changed(Frame(pixels, 0, self.name)).pixels
-
     def _changed(self, frame: Frame) -> Frame:
         if frame.pixels.max() < _BLACK_LEVELS:  # not every table has black
             return replace(frame, pixels=np.zeros_like(frame.pixels))

@@ -430,9 +430,6 @@ class _Pictures(MappedSource):
         super().__init__(maps.source)
         self._maps = maps
 
-    def change(self, pixels: np.ndarray) -> np.ndarray:
-        return self._maps.picture(Frame(pixels, 0, self.name))
-
     def _changed(self, frame: Frame) -> Frame:
         return replace(frame, pixels=self._maps.picture(frame), palette=None)
 
@@ -492,7 +489,7 @@ def list_maps(where: str | Path) -> list[Path]:
     ending = paths.expanded(where).removeprefix(location)
     if floats := float_files(location):
         return [Path(f"{file}{ending}") for file in floats] if floats[1:] and _is_stack(floats[0], cut.layer) else [Path(where)]
-    entries = paths.list_folder(Path(location)) if os.path.isdir(location) else paths.matching_glob(location)
+    entries = paths.entries_at(location)
     folders = [entry for entry in entries if entry.is_dir()]
     if sum(map(images.is_image, entries)) > 1 or not any(float_files(os.fspath(folder)) for folder in folders):
         return list_sources(where)

@@ -1,7 +1,6 @@
 """The masks of a clip as other programs write them: label maps, a matte in any codec, a cut-out, or one mask for all frames."""
 
 import logging
-from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
@@ -9,7 +8,7 @@ import numpy as np
 
 from vidgen.errors import InputError, LossyLabelsError
 from vidgen.media import masks
-from vidgen.media.frames import Frame, FrameSource, MappedSource, open_source
+from vidgen.media.frames import FrameSource, MappedSource, open_source
 from vidgen.media.imaging.masks import grown
 from vidgen.media.sources import ArraySource
 
@@ -44,7 +43,8 @@ def open_masks(where: str | Path, clip: FrameSource) -> FrameSource:
         log.info(
             "%s: this mask is applied to all %d frames; to track the masked object, use 'vidgen label'", maps.name, clip.count()
         )
-        return _Repeated(maps, clip.count())
+        (frame,) = maps
+        return ArraySource([replace(frame, pts=index) for index in range(clip.count())], name=maps.name, frame_rate=maps.frame_rate)
     return maps
 
 
@@ -106,27 +106,3 @@ class _Matte(MappedSource):
     def change(self, pixels: np.ndarray) -> np.ndarray:
         levels = pixels[..., 3] if pixels.shape[2] == 4 else pixels[..., 1]
         return (levels > MARKED / 2) * np.uint8(MARKED)
-
-
-class _Repeated(FrameSource):
-    """One image, some times over."""
-
-    def __init__(self, image: FrameSource, count: int) -> None:
-        self.name = image.name
-        self.size = image.size
-        self.frame_rate = image.frame_rate
-        self.time_base = 1 / image.frame_rate
-        self.num_frames = self._count = count
-        (self._frame,) = image.read(0, 1)
-
-    def __iter__(self) -> Iterator[Frame]:
-        return self.between(0, self._count)
-
-    def count(self) -> int:
-        return self._count
-
-    def read(self, start: int, stop: int) -> list[Frame]:
-        return list(self.between(start, stop))
-
-    def between(self, start: int, stop: int) -> Iterator[Frame]:
-        return (replace(self._frame, pts=index) for index in range(self._count)[start:stop])

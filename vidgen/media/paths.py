@@ -245,6 +245,13 @@ def matching_glob(pattern: str) -> list[Path]:
     return sorted((path for path in matches if not any(map(is_of_system, {*path.parts} - named))), key=natural_key)
 
 
+def entries_at(location: str) -> list[Path]:
+    """List what a name stands for: a file, the entries of a folder, or the matches of a numbered pattern or a glob."""
+    if os.path.lexists(location):
+        return list_folder(Path(location)) if os.path.isdir(location) else [Path(location)]
+    return matching_pattern(location) if is_pattern(location) else matching_glob(location)
+
+
 def glob_in(folder: Path, pattern: str) -> Path:
     """Make a glob within a folder whose own name may hold wildcards."""
     return Path(glob.escape(os.fspath(folder)), pattern)

@@ -6,9 +6,8 @@ from fractions import Fraction
 from typing import Any, Literal
 
 import av
-from av.filter import Graph
 
-from vidgen.media.conversion import Conversion
+from vidgen.media.conversion import Conversion, filter_for
 
 FieldOrder = Literal["tff", "bff"]
 
@@ -90,7 +89,7 @@ def _stereo_layout(content: bytes | None) -> str | None:
 
 def _is_top_field_first(frame: Any) -> bool:
     """PyAV has no such attribute, and containers state the order in contrary ways. A filter can ask the frame."""
-    graph = _filter(frame, "select", "eq(interlace_type,TOPFIRST)")
+    graph = filter_for(frame, "select", "eq(interlace_type,TOPFIRST)")
     graph.push(frame)
     try:
         graph.pull()
@@ -101,18 +100,9 @@ def _is_top_field_first(frame: Any) -> bool:
 
 def with_fields(frame: Any, order: FieldOrder) -> Any:
     """Mark a frame as interlaced, which encoders then state."""
-    graph = _filter(frame, "setfield", order)
+    graph = filter_for(frame, "setfield", order)
     graph.push(frame)
     marked = graph.pull()
     if frame.time_base:
         marked.time_base = frame.time_base
     return marked
-
-
-def _filter(frame: Any, name: str, arguments: str) -> Graph:
-    graph = Graph()
-    graph.threads = 1
-    layout = f"video_size={frame.width}x{frame.height}:pix_fmt={frame.format.name}:time_base=1"
-    source = graph.add("buffer", f"{layout}:colorspace={int(frame.colorspace)}:range={int(frame.color_range)}")
-    graph.link_nodes(source, graph.add(name, arguments), graph.add("buffersink")).configure()
-    return graph

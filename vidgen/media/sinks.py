@@ -320,16 +320,6 @@ def sidecar_place(path: str | Path) -> durable.Output:
     return durable.Output(sidecar_path(path), "sidecar")
 
 
-def check_output(path: str | Path, *, kind: SinkKind = "pictures", overwrite: bool = False, single: bool = False) -> None:
-    """Refuse an output that cannot be written; `durable.claim` also does this, and reserves it.
-
-    Raises:
-        InputError: see `output_place`.
-        OutputError: see `durable.claim`.
-    """
-    durable.check_place(output_place(path, kind=kind, single=single), overwrite=overwrite)
-
-
 def sink_like(source: FrameSource, out: str | Path, **options: Any) -> AbstractContextManager[FrameSink]:
     """`open_sink` with the timing, pixel shape and frame names of a clip."""
     return open_sink(

@@ -7,7 +7,6 @@ import math
 import shutil
 import sys
 import tempfile
-from abc import ABC, abstractmethod
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
@@ -54,7 +53,7 @@ class Frame:
     palette: np.ndarray | None = None
 
 
-class FrameSource(ABC):
+class FrameSource:
     """Frames that can be read repeatedly, one at a time.
 
     Attributes:
@@ -100,33 +99,35 @@ class FrameSource(ABC):
     num_before: int = 0
     num_after: int = 0
 
-    @abstractmethod
     def __iter__(self) -> Iterator[Frame]:
-        """All frames in order.
+        """All frames in order. A subclass defines this, or `between`, or both.
 
         Raises:
             InputError: a frame is damaged or has another size.
         """
+        return self.between(0, self.count())
 
-    @abstractmethod
+    def between(self, start: int, stop: int) -> Iterator[Frame]:
+        """Frames start..stop-1 one at a time, as far as there are any."""
+        return itertools.islice(self, start, stop)
+
     def count(self) -> int:
         """The true number of frames; a video is scanned once, without decoding."""
+        assert self.num_frames is not None
+        return self.num_frames
 
-    @abstractmethod
     def read(self, start: int, stop: int) -> list[Frame]:
         """Frames start..stop-1, identical to those from iteration.
 
         Raises:
             InputError: there are fewer, or one is damaged.
         """
-
-    def between(self, start: int, stop: int) -> Iterator[Frame]:
-        """The same frames one at a time.
-
-        Raises:
-            InputError: as for `read`.
-        """
-        return itertools.islice(self, start, stop)
+        if not 0 <= start < stop <= self.count():
+            raise InputError(f"{self.name}: has {self.count()} frames; {start}..{stop - 1} were requested")
+        frames = list(self.between(start, stop))
+        if len(frames) < stop - start:
+            raise DamagedVideoError(f"{self.name}: only {len(frames)} of frames {start}..{stop - 1} can be read")
+        return frames
 
     def index_at(self, seconds: Fraction) -> int:
         """Index of the frame displayed at a time, measured from the first frame."""
@@ -186,7 +187,6 @@ class FrameSource(ABC):
         Raises:
             InputError: one has.
         """
-        return
 
 
 class _FileSource(FrameSource):
@@ -251,17 +251,6 @@ class ImageSource(_FileSource):
         other.size = other.window.size
         integrity.check_size(self.name, *other.size[::-1])
         return other
-
-    def __iter__(self) -> Iterator[Frame]:
-        for index in range(len(self.files)):
-            yield self._frame(index)
-
-    def count(self) -> int:
-        return len(self.files)
-
-    def read(self, start: int, stop: int) -> list[Frame]:
-        check_range(self.name, start, stop, len(self.files))
-        return list(self.between(start, stop))
 
     def between(self, start: int, stop: int) -> Iterator[Frame]:
         return map(self._frame, range(len(self.files))[start:stop])
@@ -369,15 +358,8 @@ class ArraySource(FrameSource):
                 raise InputError(f"{frame.name}: is {list(pixels.shape)}, but the first one is {list(first.shape)}")
         self.size, self.num_frames = (first.shape[0], first.shape[1]), len(self._frames)
 
-    def __iter__(self) -> Iterator[Frame]:
-        return iter(self._frames)
-
-    def count(self) -> int:
-        return len(self._frames)
-
-    def read(self, start: int, stop: int) -> list[Frame]:
-        check_range(self.name, start, stop, len(self._frames))
-        return self._frames[start:stop]
+    def between(self, start: int, stop: int) -> Iterator[Frame]:
+        return iter(self._frames[start:stop])
 
 
 class NumpySource(FrameSource):
@@ -398,16 +380,6 @@ class NumpySource(FrameSource):
         if total == len(files):
             self.paths = tuple(files[index] for index in self._indices)
             self.frame_names = _result_names(self.paths)
-
-    def __iter__(self) -> Iterator[Frame]:
-        return self.between(0, self.count())
-
-    def count(self) -> int:
-        return len(self._indices)
-
-    def read(self, start: int, stop: int) -> list[Frame]:
-        check_range(self.name, start, stop, self.count())
-        return list(self.between(start, stop))
 
     def between(self, start: int, stop: int) -> Iterator[Frame]:
         indices = self._indices[start:stop]
@@ -441,9 +413,9 @@ class MappedSource(FrameSource):
             setattr(self, name, getattr(whole, name))
         self.size = size or whole.size
 
-    @abstractmethod
     def change(self, pixels: np.ndarray) -> np.ndarray:
-        """The new pixels of a frame."""
+        """The new pixels of a frame. A subclass that needs more of it than its pixels defines `_changed` instead."""
+        return pixels
 
     @property
     def base(self) -> FrameSource:
@@ -513,16 +485,6 @@ class AnimationSource(_FileSource):
     def color(self) -> Color:
         return replace(SRGB, has_alpha=images.has_alpha(self.path))
 
-    def __iter__(self) -> Iterator[Frame]:
-        return self._between(self._first, self._last)
-
-    def count(self) -> int:
-        return self._last - self._first
-
-    def read(self, start: int, stop: int) -> list[Frame]:
-        check_range(self.name, start, stop, self.count())
-        return list(self._between(self._first + start, self._first + stop))
-
     def index_at(self, seconds: Fraction) -> int:
         return _index_at(self._times[self._first : -1], self.time_base, seconds)
 
@@ -532,16 +494,15 @@ class AnimationSource(_FileSource):
     def check_version(self) -> None:
         integrity.check_version(self.path, self._version)
 
-    def _between(self, first: int, last: int) -> Iterator[Frame]:
+    def between(self, start: int, stop: int) -> Iterator[Frame]:
         self.check_version()
-        origin = int(self._times[self._first])
-        for index, image in enumerate(itertools.islice(images.read_animation(self.path), last)):
-            if index >= first:
-                if self._wanted is None and image.alpha is not None:
-                    log_once(logging.INFO, f"{self.name}: transparent parts are shown on white")
-                pixels = image.shown() if self._wanted is None else image.converted(self._wanted)
-                duration = int(self._durations[index]) if index == self._last - 1 else None
-                yield Frame(pixels, int(self._times[index]) - origin, f"{self.name} frame {index}", duration)
+        origin, indices = int(self._times[self._first]), range(self._first, self._last)[start:stop]
+        for index, image in itertools.islice(enumerate(images.read_animation(self.path)), indices.start, indices.stop):
+            if self._wanted is None and image.alpha is not None:
+                log_once(logging.INFO, f"{self.name}: transparent parts are shown on white")
+            pixels = image.shown() if self._wanted is None else image.converted(self._wanted)
+            duration = int(self._durations[index]) if index == self._last - 1 else None
+            yield Frame(pixels, int(self._times[index]) - origin, f"{self.name} frame {index}", duration)
 
 
 class VideoSource(_FileSource):
@@ -618,19 +579,11 @@ class VideoSource(_FileSource):
         else:
             self._checked.add("frames")
 
-    def read(self, start: int, stop: int) -> list[Frame]:
-        check_range(self.name, start, stop, self.count())
-        offset = self._range[0] if self._range else 0
-        frames = list(self._between(offset + start, offset + stop))
-        if len(frames) < stop - start:
-            raise DamagedVideoError(f"{self.name}: only {len(frames)} of frames {start}..{stop - 1} can be read")
-        return frames
-
     def between(self, start: int, stop: int) -> Iterator[Frame]:
         if start == 0:
             return itertools.islice(self, stop)
-        offset = self._range[0] if self._range else 0
-        return self._between(offset + start, offset + stop)
+        indices = range(*self._range or (self.count(),))[start:stop]
+        return self._between(indices.start, indices.stop) if indices else iter(())
 
     def index_at(self, seconds: Fraction) -> int:
         first = self._range[0] if self._range else 0
@@ -775,9 +728,3 @@ def cut_range(name: str, times: np.ndarray, time_base: Fraction, cut: paths.Cut)
         seconds = float((int(times[-1]) - int(times[0])) * time_base)
         raise InputError(f"{name}: the cut leaves no frame; the clip has {len(times)} frames, the last at {seconds:.2f} s")
     return first, last
-
-
-def check_range(name: str, start: int, stop: int, num_frames: int) -> None:
-    """Refuse frames that a clip does not have."""
-    if not 0 <= start < stop <= num_frames:
-        raise InputError(f"{name}: has {num_frames} frames; {start}..{stop - 1} were requested")

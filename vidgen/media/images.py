@@ -422,7 +422,8 @@ def read_native(path: Path, *, deep: bool = True) -> NativeImage:
         _load(path, image)
         if image.mode == "F":
             raise InputError(f"{paths.display(path)}: has floating-point values; expected 8 or 16 bits per channel")
-        native = _of_upright(path, ImageOps.exif_transpose(image))
+        ImageOps.exif_transpose(image, in_place=True)
+        native = _of_upright(path, image)
         color = Color(codes[0], codes[1]) if len(codes) == 4 and image.mode not in _SIXTEEN_BIT_MODES else native.color
         native = NativeImage(native.pixels, replace(color, has_alpha=image.has_transparency_data))
     if has_deep_colors and (deep or not color.is_srgb):  # Pillow reads only 8 bits of them
@@ -529,7 +530,8 @@ def read_values(path: Path, layer: Layer) -> tuple[np.ndarray, np.ndarray | None
     with _opened(path) as image:
         if image.mode in ("L", *_SIXTEEN_BIT_MODES):
             _load(path, image)
-            return np.array(ImageOps.exif_transpose(image)).astype(np.uint8 if image.mode == "L" else np.uint16, copy=False), None
+            ImageOps.exif_transpose(image, in_place=True)
+            return np.array(image).astype(np.uint8 if image.mode == "L" else np.uint16, copy=False), None
     native = read_native(path)
     return np.rint(257 * native.pixels).astype(np.uint16) if native.color.bits > 8 else native.pixels, None
 

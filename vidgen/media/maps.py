@@ -363,22 +363,26 @@ class Mattes(Maps):
         pixels = np.atleast_3d(frame.pixels)
         if self.is_cutout and pixels.shape[2] < 4:  # optimizers save opaque frames without an alpha channel
             return np.ones(pixels.shape[:2], np.float32)
-        levels = pixels[..., 3 * self.is_cutout].astype(np.float32)
+        levels = pixels[..., 3 * self.is_cutout].astype(np.float32, copy=False)
         alpha = (1 + np.tanh(levels / 2)) / 2 if self._are_logits else levels / self._opaque
-        return np.nan_to_num(alpha, copy=False, posinf=1, neginf=0) if pixels.dtype.kind == "f" else alpha
+        return alpha if pixels.dtype.kind != "f" or np.isfinite(alpha).all() else np.nan_to_num(alpha, posinf=1, neginf=0)
 
     def _encoded(self, frame: Frame, values: np.ndarray, footage: Frame | None) -> np.ndarray:
         levels = 2 * np.arctanh((2 * values - 1).clip(-0.9999999, 0.9999999)) if self._are_logits else values * self._opaque
         if not self.is_cutout:
             return _in_gray(frame, levels)
-        return np.dstack([_cast(each, frame.pixels.dtype) for each in (self._colors_under(frame, values, footage), levels)])
+        pixels = frame.pixels.copy() if frame.pixels.shape[2:] == (4,) else np.insert(_three_channels(frame.pixels), 3, 0, axis=2)
+        pixels[..., 3] = _cast(levels, pixels.dtype)
+        if (colors := self._colors_under(frame, values, footage)) is not None:
+            pixels[..., :3] = _cast(colors, pixels.dtype)
+        return pixels
 
-    def _colors_under(self, frame: Frame, alpha: np.ndarray, footage: Frame | None) -> np.ndarray:
-        """Return the colors of a cutout for a new alpha. A whole plate beside the alpha stays as it is."""
+    def _colors_under(self, frame: Frame, alpha: np.ndarray, footage: Frame | None) -> np.ndarray | None:
+        """Return the colors of a cutout for a new alpha; None if they stay, as a whole plate beside the alpha does."""
         old, colors = self.values(frame), _three_channels(frame.pixels)
         hidden = colors[::3, ::3][old[::3, ::3] == 0]
         if np.array_equal(old, alpha) or (hidden != hidden[:1]).any(axis=1).sum() > _MAX_HIDDEN_SHARE * len(hidden):
-            return colors
+            return None
         straight = colors / np.where(old > 0, old, 1)[..., None] if self._is_premultiplied else colors.copy()
         if (is_new := (old == 0) & (alpha > 0)).any() and (is_solid := old > old.max() / 2).any():
             guess = nearest_filled(straight, is_solid, is_new)
@@ -413,9 +417,10 @@ def _full_scale(highest: float) -> int:
 
 def _cast(numbers: np.ndarray, dtype: np.dtype[Any]) -> np.ndarray:
     if dtype.kind == "f" or numbers.dtype.kind != "f":
-        return numbers.astype(dtype)
+        return numbers.astype(dtype, copy=False)
     lowest, highest = (0, 1) if dtype.kind == "b" else (np.iinfo(dtype).min, np.iinfo(dtype).max)
-    return np.rint(numbers).clip(lowest, highest).astype(dtype)
+    rounded = np.rint(numbers)
+    return rounded.clip(lowest, highest, out=rounded).astype(dtype)
 
 
 def _in_gray(frame: Frame, numbers: np.ndarray) -> np.ndarray:

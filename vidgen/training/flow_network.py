@@ -10,7 +10,7 @@ import json
 import logging
 import math
 from collections.abc import Callable, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any, Literal
 
@@ -132,7 +132,7 @@ def train_supervised(
 
     def batch(step: int) -> Batch:
         pairs = scenes.batch(step, config.batch_size)
-        return _batch(pairs.first, pairs.second, pairs.flow, pairs.visible.float())
+        return replace(_batch(pairs.first, pairs.second), flow=pairs.flow[:, None], confidence=pairs.visible[:, None].float())
 
     def evaluate_all(network: FlowNetwork) -> dict[str, float]:
         flow = network(held_out.first.to(device), held_out.second.to(device)).cpu()
@@ -269,10 +269,9 @@ def _train(
     return folder / WEIGHTS
 
 
-def _batch(first: Tensor, *others: Tensor) -> Batch:
-    """Pairs [N,C,H,W] as clips of one frame: the first images, the second ones, and their flow and its visibility if known."""
-    second, *truth = (values[:, None] for values in others)
-    return Batch(Condition(frames=first[:, None]), second, *truth)
+def _batch(first: Tensor, second: Tensor) -> Batch:
+    """Pairs of images [N,3,H,W] as clips of one frame."""
+    return Batch(Condition(frames=first[:, None]), second[:, None])
 
 
 def _new_network(config: TrainConfig, initial: Path | str | None) -> FlowNetwork:

@@ -23,7 +23,6 @@ from vidgen.models.networks.feature_discriminators import (
     hinge_discriminator,
     hinge_generator,
     local_deviation,
-    shift,
 )
 from vidgen.models.networks.feature_maps import FEATURE_MAPS
 from vidgen.models.networks.layers import frame_by_frame, without_autocast
@@ -105,7 +104,7 @@ class Cut(Translator[Carry]):
     def _unsteadiness(self, source: Tensor, fake: Tensor) -> Tensor:
         """How much the result of a shifted input differs from the shifted result."""
         down, right = torch.randint(1, _MAX_SHIFT + 1, (2,)).tolist()
-        return F.l1_loss(self.generator(shift(source, down, right))[..., down:, right:], fake[..., :-down, :-right])
+        return F.l1_loss(self.generator(Shift(down, right)(source))[..., down:, right:], fake[..., :-down, :-right])
 
 
 def patch_contrast(head: nn.Module, result: Tensor, source: Tensor, weights: LossWeights) -> Tensor:

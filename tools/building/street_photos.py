@@ -12,20 +12,18 @@ SOURCES holds these public data sets. The generator learns only from the first g
 
     cityscapes/, kitti/, camvid/, comma10k/    as downloaded; they teach the segmenter, so the first group is model-labelled
 
-Collecting takes four CPU minutes, and labeling needs a GPU. The same command resumes.
+It takes about 45 CPU minutes, mostly for DINOv2, which runs on a GPU if there is one. The same command resumes.
 """
 
 import argparse
 import shutil
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import batched
 from pathlib import Path
 
 import cv2
 import numpy as np
-import torch
 from PIL import Image
-from street_segmenter import ANNOTATIONS, CLASSES, Segmenter, fine_tuned
+from street_segmenter import ANNOTATIONS, CLASSES, Segmenter
 
 from vidgen.media import labels
 from vidgen.media.frames import open_source
@@ -34,16 +32,15 @@ from vidgen.media.imaging.conditions import resize_image, resize_labels
 from vidgen.models.runtime import Runtime
 from vidgen.models.weights import hub
 from vidgen.models.weights.devices import on_device
-from vidgen.system import cpus, durable, progress
-from vidgen.system.threads import in_order
+from vidgen.system import durable, progress
 
 _WIDTH = 1024
 _SKY_SHARE = 0.3
 """Of the rows that a picture loses to become twice as wide as high. The others are at the bottom, with hoods and text."""
 _LEAST_BRIGHTNESS = 70
-_SHARPEST_SHARES = {"nyc": 0.9, "tokyo": 0.9, "istanbul": 0.3}
+_SHARPEST_SHARES = {"nyc": 0.55, "tokyo": 0.5, "istanbul": 0.1, "berlin": 0.4}
 """Istanbul's photos mostly show motorways."""
-_CLIP_FRAMES = 40
+_CLIP_FRAMES = 24
 _SIDE_CAMERAS = ("left_camera", "right_camera")
 """They see too much motion for a flow, and give stills."""
 
@@ -93,10 +90,10 @@ def _sharpest(photos: Sequence[Path], share: float) -> list[Path]:
 
 
 def _stills(sources: Path) -> Iterator[tuple[str, Path]]:
-    for city, share in _SHARPEST_SHARES.items():
-        for photo in _sharpest(sorted((sources / "mapillary").glob(f"**/{city}/*.jpg")), share):
+    for city in ("nyc", "tokyo", "istanbul"):
+        for photo in _sharpest(sorted((sources / "mapillary").glob(f"**/{city}/*.jpg")), _SHARPEST_SHARES[city]):
             yield f"mapillary-{photo.stem}", photo
-    for photo in _sharpest(sorted((sources / "berlin").glob("**/*.jpg")), 0.7):
+    for photo in _sharpest(sorted((sources / "berlin").glob("**/*.jpg")), _SHARPEST_SHARES["berlin"]):
         yield f"{photo.parent.name}-{photo.stem}", photo
     for photo in sorted((sources / "drive.ai").glob("*.jpg")):
         yield f"drive.ai-{photo.stem}", photo
@@ -110,7 +107,7 @@ def _clips(sources: Path) -> Iterator[tuple[str, Iterator[np.ndarray]]]:
         yield f"jaad-{clip.stem}", (frame.pixels for frame in open_source(clip).between(0, _CLIP_FRAMES))
     for camera in sorted((sources / "pandaset").iterdir()):
         if camera.name not in _SIDE_CAMERAS:
-            yield f"pandaset-{camera.name}", map(read_image, sorted(camera.glob("*.jpg")))
+            yield f"pandaset-{camera.name}", map(read_image, sorted(camera.glob("*.jpg"))[: 2 * _CLIP_FRAMES])
 
 
 def _annotation_ids(table: str, renamed: Mapping[str, str]) -> np.ndarray:
@@ -157,31 +154,17 @@ def _shows_a_street(ids: np.ndarray) -> bool:
     return shares["road"] > _LEAST_ROAD and shares["ego vehicle"] < _MOST_HOOD and sum(map(shares.get, _TOWN)) > _LEAST_TOWN
 
 
-def _labeled(photos: Sequence[Path], segmenter: Segmenter, runtime: Runtime) -> Iterator[tuple[Path, np.ndarray]]:
-    def read(photo: Path) -> tuple[Path, tuple[int, int], np.ndarray]:
-        image = read_image(photo)
-        return photo, image.shape[:2], resize_image(image, (_WIDTH // 2, _WIDTH))
-
-    for batch in batched(in_order(read, iter(photos), cpus.available()), 16, strict=False):
-        with runtime.autocast():
-            maps = segmenter.label(runtime.place(torch.from_numpy(np.stack([image for *_, image in batch])))).cpu().numpy()
-        for (photo, size, _), ids in zip(batch, maps, strict=True):
-            yield photo, resize_labels(ids, size).astype(np.uint8)
-
-
-def label(out: Path, segmenter: Segmenter, runtime: Runtime) -> None:
+def label(out: Path, segmenter: Segmenter) -> None:
     """Write `labels` and their table, and remove the stills that show no town street."""
-
-    def write(labeled: tuple[Path, np.ndarray]) -> None:
-        photo, ids = labeled
+    photos = sorted((out / "images").glob("*/*.webp"))
+    for photo in progress.follow(photos, "labeling", len(photos)):
+        if (file := out / "labels" / photo.parent.name / f"{photo.stem}.png").exists():
+            continue
+        ids = segmenter.label(read_image(photo))
         if len(list(photo.parent.iterdir())) > 1 or _shows_a_street(ids):
-            write_png(out / "labels" / photo.parent.name / f"{photo.stem}.png", ids)
+            write_png(file, ids)
         else:
             shutil.rmtree(photo.parent)
-
-    photos = sorted((out / "images").glob("*/*.webp"))
-    for _ in progress.follow(in_order(write, _labeled(photos, segmenter, runtime), cpus.available()), "labeling", len(photos)):
-        pass
     colors = dict(zip(labels.named("cityscapes").names, labels.named("cityscapes").to_dict()["colors"], strict=True))
     colors["ego vehicle"] = [60, 60, 90]
     table = {"names": CLASSES, "colors": [colors[name] for name in CLASSES], "values": list(range(len(CLASSES))), "ignore": [255]}
@@ -194,6 +177,8 @@ def main() -> None:
     parser.add_argument("sources", type=Path)
     parser.add_argument("-o", "--out", type=Path, required=True)
     parser.add_argument("--steps", type=int, default=1200, help="of the segmenter's training")
+    parser.add_argument("--every", type=int, default=3, help="it learns from one in so many annotated photos")
+    parser.add_argument("--rows", type=int, default=18, help="of the patches in which it sees a photo")
     parser.add_argument("--dinov2", type=Path, help="its weights, in place of the published small ones")
     options = parser.parse_args()
     if not (options.out / "images").exists():
@@ -201,8 +186,9 @@ def main() -> None:
     if not (options.out / "table.json").exists():
         with on_device("auto"):
             backbone = hub.load_dinov2(options.dinov2 or hub.fetch(hub.DINOV2))
-        runtime, annotated = Runtime.choose(), sorted((options.out / "annotated").glob("*.webp"))
-        label(options.out, fine_tuned(backbone, annotated, runtime, options.steps), runtime)
+        segmenter = Segmenter(backbone, options.rows, Runtime.choose())
+        segmenter.fit(sorted((options.out / "annotated").glob("*.webp"))[:: options.every], options.steps)
+        label(options.out, segmenter)
 
 
 if __name__ == "__main__":

@@ -1,15 +1,15 @@
-"""A street segmenter for labeling training photos: DINOv2, fine-tuned on annotated streets, with a small convolutional decoder.
+"""A street segmenter for labeling training photos: a small convolutional decoder on frozen DINOv2, trained on annotated streets.
 
 It learns from data sets whose terms allow no weights to be passed on, so it is never stored. Each of them knows other classes, so
 an annotation names a set of classes, and the loss asks only for one of these.
 """
 
-import math
 from collections.abc import Sequence
 from pathlib import Path
 
 import numpy as np
 import torch
+from kornia.filters import guided_blur
 from torch import Tensor, nn
 from torch.nn import functional as F
 
@@ -18,8 +18,7 @@ from vidgen.media.images import read_image, read_labels
 from vidgen.media.imaging.conditions import resize_image, resize_labels
 from vidgen.models.networks.dinov2 import Dinov2Features
 from vidgen.models.runtime import Runtime
-from vidgen.system import cpus, progress
-from vidgen.system.threads import in_order
+from vidgen.system import progress
 
 CLASSES = (*labels.named("cityscapes_train_ids").names, "ego vehicle", "unlabeled")
 _VEHICLES, _PEOPLE = ("car", "truck", "bus", "train"), ("person", "rider", "motorcycle", "bicycle")
@@ -37,95 +36,105 @@ ANNOTATIONS = {name: (name,) for name in CLASSES} | _GROUPS
 """The ids of annotated maps count these, each with the classes that it allows."""
 
 _SMALL = ("pole", "traffic light", "traffic sign", "any sign", "any cyclist", *_PEOPLE)
-_ROWS, _CROP, _BATCH = 504, 448, 16
-_DEPTHS = (3, 6, 9, 12)
-_RATES = (3e-5, 2e-3)
-"""Of DINOv2 and of the decoder."""
+_PATCH, _CELL = 14, 16
+"""The pixels that a patch has for DINOv2, and for the decoder."""
+_CROP, _BATCH = 10, 8
+"""The side of a crop is counted in patches."""
+_DEPTHS = (5, 9, 12)
+_RATE = 4e-3
+_GUIDED_SIDE, _GUIDED_VARIANCE = 17, 0.004
 
 
 def _layer(inputs: int, outputs: int, size: int = 3, stride: int = 1) -> nn.Sequential:
-    return nn.Sequential(nn.Conv2d(inputs, outputs, size, stride, size // 2, bias=False), nn.BatchNorm2d(outputs), nn.ReLU())
+    convolution = nn.Conv2d(inputs, outputs, size, stride, (size - 1) // 2, bias=False)
+    return nn.Sequential(convolution, nn.BatchNorm2d(outputs), nn.ReLU())
 
 
 def _joined(coarse: Tensor, fine: Tensor) -> Tensor:
-    return torch.cat([F.interpolate(coarse, fine.shape[2:], mode="bilinear").to(fine.dtype), fine], dim=1)
+    return torch.cat([F.interpolate(coarse, fine.shape[2:], mode="bilinear"), fine], dim=1)
 
 
-class Segmenter(nn.Module):
-    """DINOv2 says what a patch shows, and convolutions of the image say where its outline runs."""
+class Decoder(nn.Module):
+    """The patches say what a place shows, and convolutions of the image say where its outline runs."""
 
-    def __init__(self, backbone: Dinov2Features) -> None:
+    def __init__(self, channels: int) -> None:
         super().__init__()
-        self.backbone = backbone.requires_grad_(True)
-        self.decoder = nn.ModuleDict(
-            {
-                "patches": _layer(len(_DEPTHS) * backbone.channels, 192, 1),
-                "halved": _layer(3, 32, 5, 2),
-                "quartered": nn.Sequential(_layer(32, 64, 3, 2), _layer(64, 64)),
-                "coarse": nn.Sequential(_layer(256, 128), _layer(128, 64)),
-                "fine": nn.Sequential(_layer(96, 48), nn.Conv2d(48, len(CLASSES), 1)),
-            }
+        self.patches = nn.Sequential(nn.Dropout2d(0.1), _layer(channels, 192, 1), _layer(192, 4 * 48), nn.PixelShuffle(2))
+        self.halved, self.quartered = _layer(3, 16, 4, 2), _layer(16, 24, 4, 2)
+        self.coarse = nn.Sequential(_layer(48 + 24, 48), _layer(48, 32))
+        self.fine = nn.Sequential(_layer(32 + 16, 32, 1), nn.Conv2d(32, len(CLASSES), 1))
+
+    def forward(self, images: Tensor, patches: Tensor) -> Tensor:
+        """[N,3,H,W] in -1..1 and [N,C,H/16,W/16] -> the logits of the classes, [N,classes,H/2,W/2]."""
+        halved = self.halved(images.contiguous(memory_format=torch.channels_last))
+        return self.fine(_joined(self.coarse(_joined(self.patches(patches.float()), self.quartered(halved))), halved))
+
+
+class Segmenter:
+    """Labels photos, which it sees with so many `rows` of patches."""
+
+    def __init__(self, backbone: Dinov2Features, rows: int, runtime: Runtime) -> None:
+        self._backbone, self._rows, self._runtime = backbone, rows, runtime
+        self._decoder = runtime.prepare(Decoder(len(_DEPTHS) * backbone.channels))
+
+    @torch.inference_mode()
+    def _seen(self, photo: np.ndarray) -> tuple[Tensor, Tensor]:
+        """Return what the decoder reads of a photo."""
+        grid = self._rows, round(self._rows * photo.shape[1] / photo.shape[0])
+        small, image = (
+            self._runtime.place(torch.from_numpy(resize_image(photo, (side * grid[0], side * grid[1])))).permute(2, 0, 1) / 127.5
+            - 1
+            for side in (_PATCH, _CELL)
         )
+        return image, torch.cat([patches[0] for _, patches in self._backbone.encode_after(small[None], _DEPTHS)]).half()
 
-    def forward(self, images: Tensor) -> Tensor:
-        """[N,3,H,W] in -1..1 -> the probabilities of the classes, [N,C,H/2,W/2]."""
-        decoder, images = self.decoder, images.contiguous(memory_format=torch.channels_last)
-        patches = torch.cat([patches for _, patches in self.backbone.encode_after(images, _DEPTHS)], dim=1)
-        halved = decoder["halved"](images)
-        coarse = decoder["coarse"](_joined(decoder["patches"](patches), decoder["quartered"](halved)))
-        return decoder["fine"](_joined(coarse, halved)).float().softmax(1)
+    @torch.inference_mode()
+    def label(self, photo: np.ndarray) -> np.ndarray:
+        """uint8 [H,W,3] -> the ids of `CLASSES`, [H,W]. A guided filter moves their outlines to the edges of the photo."""
+        image, patches = (each[None] for each in self._seen(photo))
+        chances = self._decoder.eval()(image, patches).softmax(1)
+        present = chances.max(1).indices.unique()
+        chances = F.interpolate(chances[:, present], image.shape[2:], mode="bilinear")
+        chances = guided_blur(image, chances, _GUIDED_SIDE, _GUIDED_VARIANCE, subsample=4)
+        return present[F.interpolate(chances, photo.shape[:2], mode="bilinear").max(1).indices[0]].byte().cpu().numpy()
 
-    @torch.no_grad()
-    def label(self, images: Tensor) -> Tensor:
-        """uint8 [N,H,W,3] -> the ids [N,H,W] that the images and their mirror images agree on."""
-        seen = F.interpolate(images.permute(0, 3, 1, 2) / 127.5 - 1, (_ROWS, 2 * _ROWS), mode="bicubic")
-        votes = self(seen) + self(seen.flip(-1)).flip(-1)
-        return F.interpolate(votes, images.shape[1:3], mode="bilinear").argmax(1).byte()
+    def fit(self, annotated: Sequence[Path], num_steps: int) -> None:
+        """Learn from photos, each of which has a PNG of `ANNOTATIONS` beside it."""
+        place, decoder = self._runtime.place, self._decoder.train()
+        examples = [self._example(photo) for photo in progress.follow(annotated, "reading annotated photos", len(annotated))]
+        allowed = place(torch.tensor([[name in names for name in CLASSES] for names in ANNOTATIONS.values()]))
+        weights = place(torch.tensor([2.5 if name in _SMALL else 1.0 for name in ANNOTATIONS]))
+        optimizer = torch.optim.AdamW(decoder.parameters(), weight_decay=0.05)
+        schedule = torch.optim.lr_scheduler.OneCycleLR(optimizer, _RATE, num_steps, pct_start=0.05)
+        random = np.random.default_rng(0)
+        for _ in progress.follow(range(num_steps), "training the segmenter", num_steps):
+            crops = [_crop(examples[index], random) for index in random.integers(len(examples), size=_BATCH)]
+            images, patches, ids = (torch.stack(part) for part in zip(*crops, strict=True))
+            found, ids = decoder(_recolored(images), patches).permute(0, 2, 3, 1).softmax(-1), ids.long()
+            optimizer.zero_grad()
+            (-weights[ids] * ((found * allowed[ids]).sum(-1) + 1e-6).log()).mean().backward()
+            optimizer.step()
+            schedule.step()
 
-
-def fine_tuned(backbone: Dinov2Features, annotated: Sequence[Path], runtime: Runtime, num_steps: int) -> Segmenter:
-    """Train on photos, each of which has a PNG of `ANNOTATIONS` beside it."""
-    read = progress.follow(in_order(_read, iter(annotated), cpus.available()), "reading annotated photos", len(annotated))
-    pairs = [tuple(runtime.place(torch.from_numpy(array)) for array in pair) for pair in read]
-    allowed = runtime.place(torch.tensor([[name in names for name in CLASSES] for names in ANNOTATIONS.values()]))
-    weights = runtime.place(torch.tensor([2.0 if name in _SMALL else 1.0 for name in ANNOTATIONS]))
-    segmenter = Segmenter(backbone)
-    runtime.prepare(segmenter.decoder)
-    parts = (segmenter.backbone, segmenter.decoder)
-    optimizer = torch.optim.AdamW([{"params": part.parameters(), "lr": rate} for part, rate in zip(parts, _RATES, strict=True)])
-    schedule = torch.optim.lr_scheduler.LambdaLR(optimizer, lambda step: min(1, (step + 1) / 40) * (1 - step / num_steps))
-    random = np.random.default_rng(0)
-    for _ in progress.follow(range(num_steps), "fine-tuning the segmenter", num_steps):
-        crops = [_crop(*pairs[index], random) for index in random.integers(len(pairs), size=_BATCH)]
-        images, ids = (torch.stack(part) for part in zip(*crops, strict=True))
-        with runtime.autocast():
-            found = segmenter(_recolored(images.permute(0, 3, 1, 2) / 255))
-        ids = ids[:, ::2, ::2].long()
-        likelihood = (found.permute(0, 2, 3, 1) * allowed[ids]).sum(-1)
-        optimizer.zero_grad()
-        (-weights[ids] * (likelihood + 1e-6).log()).mean().backward()
-        optimizer.step()
-        schedule.step()
-    return segmenter.eval()
+    def _example(self, photo: Path) -> tuple[Tensor, Tensor, Tensor]:
+        image, patches = self._seen(read_image(photo))
+        ids = resize_labels(read_labels(photo.with_suffix(".png")), (image.shape[1] // 2, image.shape[2] // 2))
+        return image, patches, self._runtime.place(torch.from_numpy(ids.astype(np.uint8)))
 
 
-def _read(photo: Path) -> tuple[np.ndarray, np.ndarray]:
-    image = read_image(photo)
-    size = _ROWS, math.ceil(image.shape[1] * _ROWS / image.shape[0])
-    return resize_image(image, size), resize_labels(read_labels(photo.with_suffix(".png")), size).astype(np.uint8)
-
-
-def _crop(image: Tensor, ids: Tensor, random: np.random.Generator) -> tuple[Tensor, Tensor]:
-    top, left = (random.integers(side - _CROP + 1) for side in ids.shape)
-    image, ids = (each[top : top + _CROP, left : left + _CROP] for each in (image, ids))
-    return (image.flip(1), ids.flip(1)) if random.random() < 0.5 else (image, ids)
+def _crop(example: Sequence[Tensor], random: np.random.Generator) -> list[Tensor]:
+    """Cut the same patches out of an image, its features and its ids."""
+    top, left = (np.clip(random.integers(-2, side - _CROP + 3), 0, side - _CROP) for side in example[1].shape[1:])
+    sides = (_CELL, 1, _CELL // 2)
+    return [each.narrow(-2, n * top, n * _CROP).narrow(-1, n * left, n * _CROP) for each, n in zip(example, sides, strict=True)]
 
 
 def _recolored(images: Tensor) -> Tensor:
-    """[N,3,H,W] in 0..1 -> the same in -1..1, as cameras of other saturation, gamma and white balance would show it."""
+    """Show images [N,3,H,W] in -1..1 as cameras of other saturation, gamma and white balance would."""
 
     def factor(deviation: float, channels: int = 1) -> Tensor:
         return (deviation * torch.randn(len(images), channels, 1, 1, device=images.device)).exp()
 
+    images = (images + 1) / 2
     saturated = torch.lerp(images.mean(1, keepdim=True), images, factor(0.35)).clamp(1e-3, 1)
     return 2 * (saturated ** factor(0.25) * factor(0.2) * factor(0.07, 3)).clamp(max=1) - 1

@@ -3,7 +3,7 @@
     flow                         = OutlineFlow(previous labels, labels)
     warped                       = warp(previous frame, flow)
     background, foreground, mask = Unet(labels, look, warped, where the labels disagree along the flow)
-    frame                        = mask * (foreground over background) + (1 - mask) * warped
+    frame                        = mask * (background + foreground) + (1 - mask) * warped
 
 The flow learns first, from the reference flow of whole clips. The U-Net then learns from crops, in which no camera's motion shows,
 so it follows a reference flow that is made as inexact as the learned one. Its past is nearly always what it has drawn.
@@ -18,7 +18,7 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from flow.warp import in_frame
-from vidgen.models.networks.compact_layers import without_grid
+from vidgen.models.networks.compact_layers import averaged, without_grid
 from vidgen.models.networks.tiled_noise import NOISE_SIDE, tiled_noise
 from vidgen.models.networks.warps import warp_bicubic, warp_nearest
 from vidgen.models.translators.base import Networks
@@ -36,7 +36,7 @@ from vidgen.models.vid2vid.stages import scheduled_stages
 from vidgen.types import Batch, Condition, Losses, OptimizerSettings, Output, Phase, Stage, Step
 
 _GENERATOR_OPTIMIZER = OptimizerSettings(betas=(0.5, 0.99))
-_CRITIC_OPTIMIZER = OptimizerSettings(betas=(0.0, 0.99))
+_CRITIC_OPTIMIZER = OptimizerSettings(2.0, (0.0, 0.99), muon_smallest_side=16, muon_momentum=0.5)
 _FLOW_OPTIMIZER = OptimizerSettings(betas=(0.9, 0.99), module_scales=(25.0, 0.5), muon_smallest_side=16, muon_momentum=0.9)
 """The roles of the classes have far to go."""
 _FLOW_RATE, _FLOW_FRAMES = 2e-3, 8
@@ -45,12 +45,13 @@ _NOISE_STEP = (23, 37)
 """Each frame gets other noise, so that no texture sticks to the screen."""
 _LEAST_MASK = 0.08
 """With less, the drawn frame would stop being a picture, and become a correction of the past."""
-_CHANGED_LOGIT = 2.0
+_CHANGED_LOGIT = 3.0
 """The mask starts by redrawing where the labels disagree along the flow."""
 _LOOK_DROPOUT = 0.2
 _REAL_PAST_SHARE = 0.04
 """Of the training frames; they teach to go on from a real first frame."""
-_FLOW_GAIN_ERROR, _FLOW_PIXEL_ERROR = 0.2, 0.3
+_FLOW_GAIN_ERROR, _FLOW_PIXEL_ERROR = 0.2, 1.5
+"""The largest ones. Most frames get far smaller errors in pixels."""
 
 
 class UnetModel(Vid2Vid):
@@ -110,7 +111,7 @@ class UnetModel(Vid2Vid):
         past = torch.cat([known * warped, evidence], dim=1)
         layers = network(labels, looks, past, place, noise, enhances=self._shrink(labels) > 1)
         is_foreground = self.is_foreground[labels + 1][:, None]
-        drawn = torch.where(is_foreground, layers.foreground, layers.background)
+        drawn = layers.background + averaged(is_foreground.float()) * layers.foreground
         drawn, keeping = (
             without_grid(torch.cat([drawn, layers.mask - _CHANGED_LOGIT * changed], dim=1)).float().split([3, 1], dim=1)
         )
@@ -222,5 +223,5 @@ def _taught(inputs: FrameInputs) -> tuple[Tensor, Tensor]:
     assert batch.flow is not None
     gain, amount, chance = torch.rand(3, len(previous), 1, 1, 1, device=previous.device)
     wobble = F.interpolate(torch.randn(len(previous), 2, 4, 8, device=previous.device), previous.shape[2:], mode="bilinear")
-    flow = batch.flow[:, time] * (1 + _FLOW_GAIN_ERROR * (2 * gain - 1)) + _FLOW_PIXEL_ERROR * amount.square() * wobble
+    flow = batch.flow[:, time] * (1 + _FLOW_GAIN_ERROR * (2 * gain - 1)) + _FLOW_PIXEL_ERROR * amount**4 * wobble
     return flow, previous.where(chance > _REAL_PAST_SHARE, batch.target[:, max(0, time - 1)])

@@ -16,7 +16,7 @@ from torch.nn import functional as F
 
 from vidgen.models.networks.compact_layers import SLOPE, coordinates, enlarged
 from vidgen.models.networks.layers import beside, without_autocast
-from vidgen.models.vid2vid.blocks.looks import LOOK_CHANNELS, one_hot, painted
+from vidgen.models.vid2vid.blocks.looks import LOOK_CHANNELS, class_shares, one_hot, painted
 from vidgen.models.vid2vid.blocks.outline_flow import ROLES, OutlineFlow
 
 NOISE_CHANNELS = 8
@@ -25,8 +25,7 @@ PAST_CHANNELS = 6
 _LAYER_CHANNELS = (3, 3, 1)
 _ENHANCER_CHANNELS = 24
 _HEAD_CHANNELS = 64
-_STYLE_GAIN = 0.25
-_NORMED_FROM_LEVEL = 2
+_COARSE_FROM_LEVEL = 2
 """On finer levels, a norm would take as long as the convolutions."""
 
 type Noise = Callable[[int, Tensor], Tensor]
@@ -34,15 +33,18 @@ type Noise = Callable[[int, Tensor], Tensor]
 
 
 class Layers(NamedTuple):
-    """What is drawn: two images [N,3,H,W], and the logit [N,1,H,W] of keeping the past."""
+    """What is drawn: an image [N,3,H,W], what vehicles and people add to it, and the logit [N,1,H,W] of keeping the past."""
 
     background: Tensor
     foreground: Tensor
     mask: Tensor
 
 
-def _convolution(inputs: int, outputs: int, size: int = 3, stride: int = 1, *, gain: float = 1.0) -> nn.Conv2d:
-    layer = nn.Conv2d(inputs, outputs, size, stride, (size - 1) // 2)
+def _convolution(
+    inputs: int, outputs: int, size: int = 3, stride: int = 1, *, gain: float = 1.0, is_coarse: bool = False
+) -> nn.Conv2d:
+    """Make a layer. A coarse one is not padded with zeros, which in a crop it would see from every place, and come to need."""
+    layer = nn.Conv2d(inputs, outputs, size, stride, (size - 1) // 2, padding_mode="replicate" if is_coarse else "zeros")
     nn.init.normal_(layer.weight, std=gain * (inputs * size * size) ** -0.5)
     assert layer.bias is not None
     nn.init.zeros_(layer.bias)
@@ -65,10 +67,10 @@ def _doubled(x: Tensor) -> Tensor:
 
 
 class _Block(nn.Module):
-    def __init__(self, channels: int, *, is_normed: bool = False) -> None:
+    def __init__(self, channels: int, *, is_coarse: bool = False) -> None:
         super().__init__()
-        self.is_normed = is_normed
-        self.first, self.second = _convolution(channels, channels, gain=1.4), _convolution(channels, channels, gain=0.4)
+        self.is_normed = is_coarse
+        self.first, self.second = (_convolution(channels, channels, gain=gain, is_coarse=is_coarse) for gain in (1.4, 0.4))
 
     def forward(self, x: Tensor) -> Tensor:
         return x + self.second(_activated(self.first(_activated(_normed(x) if self.is_normed else x))))
@@ -86,6 +88,23 @@ class _Attention(nn.Module):
         tokens = self.project(_normed(x)).flatten(2).transpose(1, 2).unflatten(2, (3, self.num_heads, -1))
         attended = F.scaled_dot_product_attention(*tokens.permute(2, 0, 3, 1, 4).unbind(0))
         return x + self.mix(attended.transpose(1, 2).flatten(2).unflatten(1, x.shape[2:]).permute(0, 3, 1, 2))
+
+
+class _Style(nn.Module):
+    """Scales and shifts the features of each place by its classes and their looks, after noise has been added.
+
+    Source: Tan et al., "Efficient Semantic Image Synthesis via Class-Adaptive Normalization", TPAMI 2021.
+    """
+
+    def __init__(self, num_labels: int, channels: int) -> None:
+        super().__init__()
+        self.noise = _convolution(NOISE_CHANNELS, channels, 1, gain=0.3)
+        self.styles = nn.Parameter(torch.zeros(2 * channels, num_labels, LOOK_CHANNELS + 1))
+
+    def forward(self, x: Tensor, noise: Tensor, shares: Tensor, looks: Tensor) -> Tensor:
+        of_classes = torch.einsum("nlk,clk->nlc", F.pad(looks, (0, 1), value=1.0), self.styles)
+        scale, shift = (shares.flatten(2).mT @ of_classes).unflatten(1, x.shape[2:]).permute(0, 3, 1, 2).chunk(2, dim=1)
+        return torch.addcmul(shift, x + self.noise(noise), 1 + scale)
 
 
 class _Reader(nn.Module):
@@ -117,17 +136,16 @@ class Unet(nn.Module):
 
     def __init__(self, num_labels: int, channels: Sequence[int]) -> None:
         super().__init__()
-        self.channels, last = tuple(channels), len(channels) - 1
+        last = len(channels) - 1
 
         def blocks(level: int, count: int) -> nn.Sequential:
-            return nn.Sequential(*(_Block(channels[level], is_normed=level >= _NORMED_FROM_LEVEL) for _ in range(count)))
+            return nn.Sequential(*(_Block(channels[level], is_coarse=level >= _COARSE_FROM_LEVEL) for _ in range(count)))
 
         self.read = _Reader(num_labels, PAST_CHANNELS + LOOK_CHANNELS + 2, channels[0])
         self.down = nn.ModuleList(_convolution(fine, coarse, 3, 2, gain=1.4) for fine, coarse in pairwise(channels))
         self.encode = nn.ModuleList(blocks(level, int(level >= last - 1)) for level in range(1, last + 1))
         self.attend = _Attention(channels[-1])
-        self.styles = nn.Parameter(torch.zeros(sum(channels), num_labels, LOOK_CHANNELS))
-        self.noise = nn.ModuleList(_convolution(NOISE_CHANNELS, width, 1, gain=0.1) for width in channels[1:])
+        self.style = nn.ModuleList(_Style(num_labels, width) for width in channels[1:])
         self.decode = nn.ModuleList(blocks(level, 2 if 0 < level < last else 1) for level in range(last + 1))
         self.up = nn.ModuleList(_convolution(coarse, fine, 1, gain=0.8) for fine, coarse in pairwise(channels))
         self.write = _Writer(channels[0], gain=0.1)
@@ -137,12 +155,11 @@ class Unet(nn.Module):
         skips = [self.read(labels, past, painted(looks, labels), coordinates(past, place))]
         for down, encode in zip(self.down, self.encode, strict=True):
             skips.append(encode(down(_activated(skips[-1]))))
-        styles = F.linear(_STYLE_GAIN * looks.flatten(1), self.styles.flatten(1))[..., None, None].split(self.channels, dim=1)
-        x = self.attend(skips.pop())
+        x, shares = self.attend(skips.pop()), class_shares(labels, looks.shape[1])
         for level in range(len(skips), 0, -1):
-            x = self.decode[level](x + styles[level] + self.noise[level - 1](noise(level, x)))
+            x = self.decode[level](self.style[level - 1](x, noise(level, x), F.avg_pool2d(shares, 2 ** (level - 1)), looks))
             x = skips.pop() + _doubled(self.up[level - 1](x))
-        x = self.decode[0](x + styles[0])
+        x = self.decode[0](x)
         return self.write(x), x
 
 

@@ -19,7 +19,7 @@ class UnetSettings(GeneratorSettings):
     """A U-Net that reads the label map and the warped previous frame, and draws background, foreground and occlusion mask."""
 
     kind: Literal["unet"] = "unet"
-    channels: Annotated[tuple[Annotated[int, Field(ge=8, multiple_of=8)], ...], Field(min_length=2)] = (32, 64, 128, 224, 256)
+    channels: Annotated[tuple[Annotated[int, Field(ge=8, multiple_of=8)], ...], Field(min_length=2)] = (32, 48, 96, 160, 192)
     """Widths at a half of the frame's size, a quarter, and so on."""
     enhancer_rows: Count | None = None
     """Frames of at least this height are drawn at half their size, and then finished by pix2pixHD's local enhancer."""

@@ -6,7 +6,14 @@ model:
   first_frame: zeros
   generator: {kind: unet, flow_epochs: 8}
   discriminators: {patch: false, num_temporal_scales: 0, base_channels: 32}
-  losses: {perceptual_weight: 10, l1_weight: 2, gan_weight: 0.2, temporal_gan_weight: 0.3, warp_weight: 10, flow_weight: 1}
+  losses:
+    perceptual_weight: 8
+    feature_matching_weight: 8
+    l1_weight: 2
+    gan_weight: 0.2
+    temporal_gan_weight: 0.3
+    warp_weight: 10
+    flow_weight: 1
   schedules:
     # A step makes an update for each frame of its clips.
     - epochs: 120

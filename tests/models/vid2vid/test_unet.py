@@ -1,6 +1,7 @@
 """The generator unet: its recurrence, its looks, its enhancer, and what its losses ask for."""
 
 import weakref
+from dataclasses import replace
 
 import pytest
 import torch
@@ -64,7 +65,7 @@ def test_only_the_foreground_classes_come_from_the_foreground():
     without = _frames(build(_config(foreground_labels=[])), _labels(1)).frames
     differs, is_foreground = (with_foreground != without).any(2), (_labels(1) == 3).float()
     assert differs[is_foreground > 0].all()
-    assert not differs[F.max_pool2d(is_foreground, 5, 1, 2) == 0].any()  # a filter reaches two pixels
+    assert not differs[F.max_pool2d(is_foreground, 7, 1, 3) == 0].any()  # a soft edge and a filter reach three pixels
 
 
 def test_an_exported_step_gives_the_frames_of_translate():
@@ -82,6 +83,17 @@ def test_it_draws_in_the_look_that_it_has_adopted():
     model.adopt_look([(torch.full((1, 3, HEIGHT, WIDTH), gray), labels[:, 0]) for gray in (0.2, 0.6)])
     assert model.network.look[0, :, 0].tolist() == pytest.approx([0.4, 0.4, 0, 0.4])
     assert not torch.equal(_frames(model, labels).frames, before)
+
+
+def test_the_look_of_a_class_that_is_not_in_view_changes_nothing():
+    """A crop shows few classes in training, while the look of a model has all."""
+    model, labels = build(_config()), _labels(1)
+    for name, parameter in model.named_parameters():
+        if name.endswith("styles"):
+            torch.nn.init.normal_(parameter, std=0.1)
+    before = _frames(model, labels).frames
+    model.network.look[0, 2] = 1
+    assert torch.equal(_frames(model, labels).frames, before)
 
 
 def test_an_untrained_enhancer_only_enlarges_and_small_frames_do_without_it():
@@ -128,11 +140,26 @@ def test_the_discriminators_learn_to_tell_generated_frames_and_their_flicker():
         assert model.losses(generator, step, second, output, networks)["warp"] > 0
     for phase in critics:
         optimizer = torch.optim.Adam(phase.parameters(), 0.01)
-        for _ in range(15):
+        for _ in range(30):
             optimizer.zero_grad()
             sum(model.losses(phase, step, second, output, networks).values()).backward()
             optimizer.step()
         assert output.accuracies[phase.name] > 0.9
+
+
+def test_other_texture_of_the_same_kind_costs_less_than_a_blur():
+    config = _config(feature_networks=["vgg16"])
+    model, networks, step = build(config), {"vgg16": Vgg16Features().requires_grad_(False)}, Step(stages(config, 1)[0])
+    window = _training_batch([[True, False, False]] * 2).windows(1)[0]
+    model.calibrate([window], networks)
+    with torch.no_grad():
+        output, _ = model.rollout(window, step)
+
+    def losses(frames):
+        return model.losses(model.generator_phase(step.stage), step, window, replace(output, frames=frames, raw=frames), networks)
+
+    other, gray = losses(window.window_target.flip(0)), losses(torch.zeros_like(output.frames))
+    assert other["texture"] < 0.5 * gray["texture"]
 
 
 @pytest.mark.parametrize("change", [{"num_input_frames": 3}, {"discriminators": {}}, {"features": {}}])

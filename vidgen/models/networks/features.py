@@ -45,9 +45,9 @@ class Vgg16Features(nn.Module):
         super().__init__()
         self.features = _convolutions(self._PLAN, 1)
 
-    def forward(self, images: Tensor) -> list[Tensor]:
-        """[N,3,H,W] in -1..1 -> three feature maps."""
-        return _tapped(self.features, _for_imagenet(images), self._TAPS)
+    def forward(self, images: Tensor, num_taps: int | None = None) -> list[Tensor]:
+        """[N,3,H,W] in -1..1 -> three feature maps, or only the first `num_taps`."""
+        return _tapped(self.features, _for_imagenet(images), self._TAPS[:num_taps])
 
 
 class Vgg19FirstDense(nn.Module):

@@ -21,7 +21,7 @@ from vidgen.models.networks.layers import beside
 
 _GAIN = 1.3
 """Makes up for what a layer of spectral norm 1 and its activation lose."""
-_COARSE_STRIDE = 32
+_COARSE_STRIDE = 16
 _SPREAD_FLOOR = 0.3
 """Of the mean deviation, added to that of each channel, so that a nearly dead one is not amplified."""
 
@@ -37,7 +37,7 @@ class _Taps(NamedTuple):
 
 _TAPS = {
     "vgg16": _Taps(Vgg16Features.CHANNELS, Vgg16Features.STRIDES, compared=(0, 1, 2), judged=(1, 2)),
-    RESNET18: _Taps(FEATURE_MAPS[RESNET18].channels, FEATURE_MAPS[RESNET18].strides, compared=(0, 1, 2, 3), judged=(2, 3, 4)),
+    RESNET18: _Taps(FEATURE_MAPS[RESNET18].channels[:4], FEATURE_MAPS[RESNET18].strides, compared=(0, 1, 2, 3), judged=(1, 2, 3)),
 }
 
 
@@ -120,7 +120,7 @@ class FrameCritic(nn.Module):
     def calibrate(self, frames: Sequence[Tensor], networks: Mapping[str, nn.Module]) -> None:
         """Measure the features of real frames, [1,3,H,W] each."""
         for name in self.networks:
-            moments = [[torch.stack([x, x.square()]).mean((1, 3, 4)) for x in networks[name](frame)] for frame in frames]
+            moments = [[torch.stack([x, x.square()]).mean((1, 3, 4)) for x in _features(name, frame, networks)] for frame in frames]
             for layer, of_tap in zip(self._layers(name), zip(*moments, strict=True), strict=True):
                 layer.fit(torch.stack(of_tap).mean(0)[..., None, None])
 
@@ -129,7 +129,7 @@ class FrameCritic(nn.Module):
         frames = beside(frames)
         views = Views([], [frames])
         for name in self.networks:
-            taps, layers, features = _TAPS[name], self._layers(name), networks[name](frames)
+            taps, layers, features = _TAPS[name], self._layers(name), _features(name, frames, networks)
             compared = taps.compared if name == self.networks[0] else ()
             standardized = {tap: layers[tap](features[tap]) for tap in sorted({*compared, *taps.judged})}
             views.compared.extend(standardized[tap] for tap in compared)
@@ -138,6 +138,10 @@ class FrameCritic(nn.Module):
 
     def _layers(self, name: str) -> list[_Standardized]:
         return list(self.standardize[name].children())  # type: ignore[arg-type]
+
+
+def _features(name: str, frames: Tensor, networks: Mapping[str, nn.Module]) -> list[Tensor]:
+    return networks[name](frames, len(_TAPS[name].channels))
 
 
 def reduced(planes: Tensor, like: Tensor) -> Tensor:

@@ -18,6 +18,8 @@ from vidgen.types import Batch, Losses, Output
 
 _RAW_SHARE = 0.35
 """So many frames are judged as they were drawn, before the blend. Otherwise, what is drawn over a past turns into a blur."""
+_LARGEST_SHIFT = 4
+"""Frames are judged shifted. Otherwise, the generator draws patterns that fit the strides of its judges."""
 _PIXEL_HEAD_WEIGHT = 2.0
 """The head on pixels gives weaker gradients than those on features."""
 _CLASS_WEIGHTS = (0.5, 3.0)
@@ -65,9 +67,10 @@ class Comparison:
         self._known, self._changed, self._speed = output.extras["evidence"][:, 0].split(1, dim=1)
         assert output.raw is not None
         self._judged = self._frame.where(torch.rand_like(self._known[..., :1, :1]) > _RAW_SHARE, output.raw[:, 0])
-        self._views = critics.frames.views(self._judged, networks)
+        shift = torch.randint(-_LARGEST_SHIFT, _LARGEST_SHIFT, (2,), device=self._frame.device)
+        self._views = critics.frames.views(_shifted(self._judged, shift), networks)
         with torch.no_grad():
-            self._real_views: Views = critics.frames.views(self._real, networks)
+            self._real_views: Views = critics.frames.views(_shifted(self._real, shift), networks)
 
     def generator_losses(self, adversarial: float | None) -> Losses:
         """Compute the generator's losses, with a factor on the adversarial ones; None leaves those out."""
@@ -79,6 +82,7 @@ class Comparison:
         has_look = looks[..., -1] * drawn_looks[..., -1].detach()
         losses = {
             "perceptual": weights.perceptual_weight * torch.stack(perceptual).mean(),
+            "texture": weights.feature_matching_weight * self._texture_difference(),
             "l1": weights.l1_weight * F.l1_loss(frame, self._real),
             "look": _LOOK_WEIGHT * ((drawn_looks - looks)[..., :-1].abs().mean(2) * has_look).sum() / has_look.sum().clamp(min=1),
             "range": _RANGE_WEIGHT * self._output.extras["excess"].mean(),
@@ -108,6 +112,15 @@ class Comparison:
         self._output.accuracies["temporal_discriminator"] = accuracy
         return {"temporal_discriminator": loss}
 
+    def _texture_difference(self) -> Tensor:
+        """Return how much the mean strength of each feature differs in each class. Unlike the perceptual loss, it does not blur."""
+        differences = []
+        for ours, real in zip(self._views.compared, self._real_views.compared, strict=True):
+            excess = _in_cells((ours.abs() - real.abs()).float(), self._shares)
+            sums = reduced(self._shares, excess).flatten(2) @ excess.flatten(2).mT
+            differences.append((sums.abs().mean(2) * self._critics.class_weights.flatten()).sum() / excess[:, 0].numel())
+        return torch.stack(differences).mean()
+
     @cached_property
     def _errors(self) -> tuple[Tensor, Tensor]:
         """The warping errors of the generated and of the real frame, each along its own flow."""
@@ -125,6 +138,14 @@ class Comparison:
         ours, real = (F.avg_pool2d(error.abs().mean(1, keepdim=True), CELL) for error in self._errors)
         trust = torch.exp(-_TRUST_DECAY * real) * (1 - F.max_pool2d(self._changed, CELL))
         return weighted_mean(trust * F.relu(ours - _FREE_CHANGE * real), self._known)
+
+
+def _shifted(frames: Tensor, shift: Tensor) -> Tensor:
+    """Move frames [N,C,H,W] by some rows and columns, [2], and mirror what is missing."""
+    for axis, pixels in enumerate(shift, start=2):
+        last = frames.shape[axis] - 1
+        frames = frames.index_select(axis, last - (last - (torch.arange(last + 1, device=shift.device) + pixels).abs()).abs())
+    return frames
 
 
 def _in_cells(values: Tensor, cells: Tensor) -> Tensor:

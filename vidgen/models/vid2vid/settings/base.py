@@ -129,6 +129,7 @@ class LossWeights(Settings):
     """Adds a temporal discriminator that sees the differences between frames along the flow. Unlike the published one, it learns to
     find flicker within a few hundred steps."""
     feature_matching_weight: Weight = 10.0
+    """For the generator unet, it compares the mean strength of pretrained features in each class."""
     perceptual_weight: Weight = 10.0
     """Needs `train.pretrained.vgg19`, the file of a pretrained VGG-19; without one set this to 0."""
     l1_weight: Weight = 0.0

@@ -1,6 +1,6 @@
 # vidgen train configs/vid2vid/street_clip_gpu.yaml --set data.root=data/drive --init runs/street_photos
 # Your own labeled streets on a GPU, from the weights of street_photos.yaml. `--init` chooses it, with a batch for the GPU's memory.
-extends: vid2vid/street_photos
+extends: vid2vid/street_photos_gpu
 model:
   generator: {looks: data, flow_epochs: 30}
   schedules:

@@ -1,6 +1,6 @@
-# vidgen train configs/vid2vid/street_photos_1024.yaml --set data.root=data/street-photos --init runs/street_photos
-# Adds the local enhancer to the weights of street_photos.yaml, which stay as they are. It needs a GPU.
-extends: vid2vid/street_photos
+# vidgen train configs/vid2vid/street_photos_1024.yaml --set data.root=data/street-photos --init runs/street_photos_gpu
+# Adds the local enhancer to the weights of street_photos_gpu.yaml, which stay as they are. It needs a GPU.
+extends: vid2vid/street_photos_gpu
 model:
   generator: {enhancer_rows: 448, flow_epochs: 0}
   schedules:

@@ -32,7 +32,7 @@ DATA += [
     "train.precision=bf16",
 ]
 RECIPES = {
-    "vid2vid/street_photos": [
+    "vid2vid/street_photos_gpu": [
         "model.generator.channels=[8, 8, 8]",
         "model.generator.feature_networks=[vgg16]",
         "model.discriminators.base_channels=4",
@@ -119,7 +119,7 @@ def test_the_updates_of_a_step_can_be_one_graph_and_their_losses_are_read_once(t
 
 def test_streams_are_cut_on_the_device_from_a_few_numbers(train, monkeypatch):
     batches = _watched(monkeypatch, Streams, "batch")
-    train("vid2vid/street_photos")
+    train("vid2vid/street_photos_gpu")
     assert not any(each.reads for each in batches)
     assert 0 < max(each.uploads.total() for each in batches) <= 5
     assert batches[-1].uploaded_bytes < 3 * 64 * 64  # less than one frame

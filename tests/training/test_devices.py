@@ -55,7 +55,8 @@ NARROW = ["model.generator.base_channels=4", "model.generator.mid_channels=64", 
 UNET = [TABLE, "model.generator.channels=[8, 16, 16]", "model.schedules.0.clip_frames=2", "model.discriminators.base_channels=4"]
 UNET += ["model.generator.feature_networks=[vgg16]", "train.pretrained={vgg16: vgg16.pth}"]
 RECIPES = {
-    "vid2vid/street_photos": (UNET, LABELS),
+    "vid2vid/street_photos": ([*UNET, *CROPS], LABELS),
+    "vid2vid/street_photos_gpu": (UNET, LABELS),
     "vid2vid/street_photos_1024": ([*UNET, "model.generator.enhancer_rows=64"], LABELS),
     "vid2vid/camvid_lean": ([*STREET, *CROPS, "data.frames=0:12", "data.held_out=12:14"], LABELS),
     "vid2vid/one_clip_lean": ([TABLE, "data.condition.labels.folder=labels", "data.target=images", *CROPS], LABELS),

@@ -73,7 +73,7 @@ def training_rows(options: argparse.Namespace) -> Iterator[tuple[str, str]]:
     yield (
         "training `unet` at 512x256",
         "{:.0f} frames a second, {:.0f} % busy".format(
-            *training_rate("vid2vid/street_photos", options.work / "unet", sets, 16 * 32)
+            *training_rate("vid2vid/street_photos_gpu", options.work / "unet", sets, 16 * 32)
         ),
     )
 

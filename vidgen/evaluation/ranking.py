@@ -19,7 +19,7 @@ from vidgen.evaluation.rates import common_rate, rates_differ
 from vidgen.evaluation.report import CONSISTENCY, INSPECTED_SCORES, STEADINESS, TOO_SHORT_FOR_DRIFT, Report, aligned
 from vidgen.media.folders import with_subfolders
 from vidgen.media.frames import FrameSource, list_sources, open_source
-from vidgen.media.paths import few, split_cut
+from vidgen.media.paths import clip_name, few
 from vidgen.system import progress
 from vidgen.system.file_types import kind_of
 
@@ -175,9 +175,8 @@ def _clips_at(place: str | Path) -> list[Path]:
 
 def short_names(clips: Sequence[Path]) -> list[str]:
     """Distinct names: without suffix and folder, unless those are needed to tell them apart."""
-    files = [Path(split_cut(str(clip))[0]) for clip in clips]
-    stems = [file.name if file.is_dir() else file.stem for file in files]
-    with_folders = [f"{file.parent.name}/{stem}".lstrip("/") for file, stem in zip(files, stems, strict=True)]
+    stems = list(map(clip_name, clips))
+    with_folders = [f"{clip.parent.name}/{stem}".lstrip("/") for clip, stem in zip(clips, stems, strict=True)]
     for names in (stems, with_folders, [clip.name for clip in clips], [str(clip) for clip in clips]):
         if all(names) and len(set(names)) == len(clips):
             return names

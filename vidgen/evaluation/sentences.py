@@ -173,8 +173,7 @@ def _verdict_on_findings(report: Report) -> str:
     steadiness = report.steadiness
     if steadiness is None or is_low(steadiness):
         return "Mostly steady" if report.is_judged and steadiness is None and are_slight(report.findings) else "Not steady"
-    counted = list(filter(counts_in_steadiness, report.findings))
-    if steadiness <= 100 * (1 - MODERATE) and not are_slight(counted):
+    if steadiness <= 100 * (1 - MODERATE) and not are_slight(list(filter(counts_in_steadiness, report.findings))):
         return "Not steady"
     others = ["it is noisy" if is_noise(each) else KINDS[each.kind].apart for each in _uncounted(report)]
     if not others and is_low(report.consistency):

@@ -200,8 +200,7 @@ def _materials(where: str, rate: Fraction | None) -> dict[str, _Material]:
     result: dict[str, _Material] = {}
     for path in sources:
         source = _opened(path, rate)
-        location = Path(paths.split_cut(str(path))[0])
-        name = location.name if location.is_dir() else location.stem
+        name = paths.clip_name(path)
         if name in result:
             raise InputError(f"{paths.display(where)}: contains several stimuli named {paths.display(name)}; names must be unique")
         result[name] = _Material(

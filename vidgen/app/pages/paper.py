@@ -221,11 +221,13 @@ def _conditions(comparison: ModelComparison) -> str:
 def _meanings(comparison: ModelComparison) -> Iterator[str]:
     keys = comparison.scores.keys
     if DRIFT in keys and _has_one_scale(comparison):
-        yield f"A look has decayed if the drift reaches {DECAYED:g} of 100, which a subject that only morphs seldom causes."
+        yield f"A clip's look has decayed if its drift reaches {DECAYED:g} of 100; subjects that morph may stay below that."
     if DECAY_ONSET in keys:
         yield f"A clip without decay counts with an onset of {_span(comparison.scores.lengths[:1])} s."
     if count := len(comparison.scores.failures):
         yield f"A missing, unreadable, blank or otherwise failed clip counts with the worst scores ({count} in all)."
+    if MOTION in keys:
+        yield "Motion is in percent of the shorter side per second."
     if MOTION_LOSS in keys:
         yield "Motion loss compares the end with the start, and is negative for a gain."
     if titles := [title for kind, title in _KINDS.items() if kind in comparison.rows[0].findings]:

@@ -1,16 +1,16 @@
 """A common interface for several methods of estimating optical flow.
 
-An engine is a callable (first, second) -> flow on batches. `create_engine` returns one by name; `estimate` and `estimate_video` use
+An engine is a callable (first, second) -> flow on batches. `create_engine` returns one by name, and `estimate` uses
 one. Every engine accepts images of any size (padded internally by replication) and is thread-safe.
 """
 
 import hashlib
 import re
 import threading
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable
 from io import BytesIO
 from pathlib import Path
-from typing import Any, Literal
+from typing import Any
 
 import cv2
 import numpy as np
@@ -53,37 +53,7 @@ def estimate(first: Tensor, second: Tensor, engine: str | Engine = "dis") -> Ten
     Raises:
         FlowError: the images or the engine cannot be used.
     """
-    return _resolve(engine)(first, second)
-
-
-def estimate_video(
-    frames: Iterable[Tensor], engine: str | Engine = "dis", *, into: Literal["previous", "next"] = "previous"
-) -> Iterator[Tensor]:
-    """Flow between consecutive frames, one field for each pair, with only two frames in memory.
-
-    Args:
-        frames: float [3,H,W] in -1..1 each.
-        engine: as in `estimate`.
-        into: "previous" yields flow from frame t into frame t-1 for t = 1, 2, ...; "next" yields flow from frame t-1 into frame t.
-
-    Yields:
-        float32 [2,H,W], pixels; one field fewer than frames.
-
-    Raises:
-        FlowError: the engine or a frame cannot be used, or the size changes.
-    """
-    compute = _resolve(engine)
-    previous: Tensor | None = None
-    for index, frame in enumerate(frames):
-        current = frame[None]
-        if previous is not None:
-            if current.shape != previous.shape:
-                raise FlowError(
-                    f"frame {index} is {_size(current)}, the previous one {_size(previous)}; all frames must have the same size"
-                )
-            pair = (current, previous) if into == "previous" else (previous, current)
-            yield compute(*pair)[0]
-        previous = current
+    return (create_engine(engine) if isinstance(engine, str) else engine)(first, second)
 
 
 def create_engine(name: str, *, path: Path | str | None = None, sha256: str | None = None) -> Engine:
@@ -237,11 +207,6 @@ class Learned:
             network: a replacement for the torch network, such as an exported graph with the same weights.
         """
         self._num_variational_iterations = num_variational_iterations
-        if path is None and not SHIPPED_WEIGHTS.is_file():
-            raise FlowError(
-                "flow engine learned: this version does not include weights",
-                hint="train them with 'vidgen flow train' and give their path, or use the engine dis",
-            )
         self._weights = load_network(path or SHIPPED_WEIGHTS, sha256=sha256)
         self._network = network
 
@@ -374,10 +339,6 @@ def load_network(path: Path | str, *, sha256: str | None = None) -> FlowNetwork:
     network = FlowNetwork()
     fill_network(network, load_weights(Path(path), [sha256] if sha256 else [], pinned=sha256 is not None), path)
     return network
-
-
-def _resolve(engine: str | Engine) -> Engine:
-    return create_engine(engine) if isinstance(engine, str) else engine
 
 
 def on_gray_pictures(

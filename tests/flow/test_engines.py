@@ -11,7 +11,7 @@ import pytest
 import torch
 from safetensors.torch import load_file, save_file
 
-from flow.engines import ENGINES, SHIPPED_WEIGHTS, VIDEO_WEIGHTS, Dis, Learned, create_engine, describe, estimate, estimate_video
+from flow.engines import ENGINES, SHIPPED_WEIGHTS, VIDEO_WEIGHTS, Dis, Learned, create_engine, describe, estimate
 from flow.errors import FlowError
 from flow.files import read_flow, write_flow
 from flow.losses import endpoint_error
@@ -117,34 +117,6 @@ def test_one_engine_serves_several_threads_at_once(name):
     assert all(torch.equal(a, b) for a, b in zip(alone * 3, together, strict=True))
 
 
-def test_a_video_gives_one_flow_for_each_pair_in_the_direction_asked_for():
-    still = texture(80, 120)
-    frames = [still[0, :, 8:72, 8 + 2 * t : 88 + 2 * t] for t in range(4)]  # the image moves by (-2, 0)
-    back, forth = (list(estimate_video(iter(frames), into=into)) for into in ("previous", "next"))
-    assert len(back) == len(forth) == 3
-    assert torch.equal(back[1], estimate(frames[2][None], frames[1][None])[0])
-    assert back[0][0, 16:-16, 16:-16].mean() == pytest.approx(2, abs=0.1)
-    assert forth[0][0, 16:-16, 16:-16].mean() == pytest.approx(-2, abs=0.1)
-    assert list(estimate_video([])) == list(estimate_video(frames[:1])) == []
-
-
-def test_a_video_is_read_only_as_far_as_its_flow_is_asked_for():
-    taken = []
-
-    def frames():
-        for t in range(10):
-            taken.append(t)
-            yield texture(16, 16)[0]
-
-    next(estimate_video(frames(), "dis-fast"))
-    assert taken == [0, 1]
-
-
-def test_a_video_that_changes_size_names_the_frame():
-    with pytest.raises(FlowError, match="frame 2 is 16x20, the previous one 16x16"):
-        list(estimate_video([texture(16, 16)[0], texture(16, 16)[0], texture(20, 16)[0]]))
-
-
 @pytest.mark.parametrize(
     ("first", "second", "words"),
     [
@@ -247,7 +219,7 @@ def test_the_learned_engine_is_the_network_with_the_weights_of_a_file(tmp_path):
 
 def test_without_shipped_weights_the_learned_engine_says_so(monkeypatch, tmp_path):
     monkeypatch.setattr("flow.engines.SHIPPED_WEIGHTS", tmp_path / "absent.safetensors")
-    with pytest.raises(FlowError, match="does not include weights"):
+    with pytest.raises(FlowError, match=r"absent\.safetensors: the weights could not be read"):
         create_engine("learned")
 
 
@@ -323,8 +295,8 @@ def flow_folder(folder: Path, count: int) -> list[torch.Tensor]:
 
 def test_a_folder_gives_its_files_in_natural_order(tmp_path):
     flows = flow_folder(tmp_path, 4)  # flow8, flow9, flow10, flow11
-    frames = [torch.zeros(3, 16, 20)] * 5
-    found = list(estimate_video(frames, create_engine("folder", path=tmp_path)))
+    frame, engine = torch.zeros(1, 3, 16, 20), create_engine("folder", path=tmp_path)
+    found = [engine(frame, frame)[0] for _ in range(4)]
     assert all(torch.equal(a, b) for a, b in zip(found, flows, strict=True))
     batch = create_engine("folder", path=tmp_path)(torch.zeros(3, 3, 16, 20), torch.zeros(3, 3, 16, 20))
     assert torch.equal(batch, torch.stack(flows[:3]))

@@ -80,13 +80,13 @@ def _named_device(name: str) -> torch.device:
         device = _own_cuda_device() if name == "cuda" else torch.device(name)
     except RuntimeError as error:
         hint = f"use a CUDA device by number: cuda:{name}" if name.isdecimal() else None
-        raise ConfigError(f"--device {name}: unknown; use auto, cpu, cuda, cuda:N or mps", hint=hint) from error
+        raise ConfigError(f"`device` {name}: unknown; use auto, cpu, cuda, cuda:N or mps", hint=hint) from error
     if device.type == "cuda" and (not torch.cuda.is_available() or (device.index or 0) >= torch.cuda.device_count()):
-        raise ConfigError(f"--device {device}: PyTorch finds {torch.cuda.device_count()} CUDA devices", hint="use --device cpu")
+        raise ConfigError(f"`device` {device}: PyTorch finds {torch.cuda.device_count()} CUDA devices", hint="use `device` cpu")
     if device.type == "mps" and not torch.backends.mps.is_available():
-        raise ConfigError("--device mps: not available here", hint="use --device cpu")
+        raise ConfigError("`device` mps: not available here", hint="use `device` cpu")
     if device.type != "cpu" and (fault := device_fault(device)):
-        raise ConfigError(f"--device {device}: does not work ({fault})", hint="use --device cpu")
+        raise ConfigError(f"`device` {device}: does not work ({fault})", hint="use `device` cpu")
     return device
 
 

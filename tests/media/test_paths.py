@@ -186,3 +186,9 @@ def test_a_small_file_takes_little_memory_whatever_it_might_hold() -> None:
     assert paths.read_at_most(File(b"abc"), 1 << 30) == b"abc"
     assert max(asked) <= 1 << 20
     assert paths.read_at_most(File(bytes(3 << 20)), (2 << 20) + 5) == bytes((2 << 20) + 5)
+
+
+def test_clips_are_grouped_by_their_names_without_suffix_or_cut(tmp_path: Path):
+    (tmp_path / "v1.5").mkdir()
+    clips = [tmp_path / name for name in ("v1.5", "v1.5.mkv", "v1.mp4[2:5]", "caf\u00e9.mov", "cafe\u0301.npy")]
+    assert paths.by_clip_name(clips) == {"v1.5": clips[:2], "v1": [clips[2]], "caf\u00e9": clips[3:]}

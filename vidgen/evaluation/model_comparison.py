@@ -315,7 +315,7 @@ def compare_models(
     videos = dict.fromkeys(video for _, video in paired if video)
     known = {file: report for each in stored for file, report in each.items()}
     reports, unreadable = (known, []) if stored else ranking.measure_all(list(videos), ranking.options_for(rank_by, options))
-    clips = [clip._replace(report=video and reports.get(video)) for clip, video in paired]
+    clips = [clip._replace(report=reports.get(video) if video else None) for clip, video in paired]
     unpaired = [f"{name}/{clip}" for name, each in zip(names, folders, strict=True) for clip in each if each[clip] not in videos]
     return ModelComparison(names, clips, unpaired, unreadable, rank_by, is_gated, is_stored=bool(stored))
 

@@ -196,7 +196,7 @@ def _open_clips(where: Any, options: MapOptions) -> dict[str, MapClip]:
             role: _only_clip(place) for role in ("source", "target", "valid_masks") if (place := getattr(options, role)) is not None
         }
         return {"": MapClip(found[0] if found else where, replace(options, **own))}
-    companions: dict[str, dict[str, Path]] = {}
+    companions: dict[str, dict[str, Any]] = {}
     for role in ("source", "target", "valid_masks", "flow_files", "backward_flow_files", "cameras"):
         if (place := getattr(options, role)) is not None:
             holds_clips = role in ("source", "target", "valid_masks")

@@ -196,7 +196,7 @@ def _open_clips(where: Any, options: MapOptions) -> dict[str, MapClip]:
             role: _only_clip(place) for role in ("source", "target", "valid_masks") if (place := getattr(options, role)) is not None
         }
         return {"": MapClip(found[0] if found else where, replace(options, **own))}
-    companions: dict[str, dict[str, Any]] = {}
+    companions: dict[str, dict[str, Path]] = {}
     for role in ("source", "target", "valid_masks", "flow_files", "backward_flow_files", "cameras"):
         if (place := getattr(options, role)) is not None:
             holds_clips = role in ("source", "target", "valid_masks")
@@ -208,7 +208,8 @@ def _open_clips(where: Any, options: MapOptions) -> dict[str, MapClip]:
             if name not in named:
                 lacks = f"has nothing for the clip {paths.display(name)}; it has {paths.few(list(named), 3)}"
                 raise InputError(f"`{role}` {paths.display(getattr(options, role))}: {lacks}", hint="give it an entry of that name")
-        clips[name] = MapClip(clip, replace(options, **{role: named[name] for role, named in companions.items()}))
+        partners: dict[str, Any] = {role: named[name] for role, named in companions.items()}
+        clips[name] = MapClip(clip, replace(options, **partners))
     return clips
 
 

@@ -12,7 +12,7 @@ SOURCES holds these public data sets. The generator learns only from the first g
 
     cityscapes/, kitti/, camvid/, comma10k/    as downloaded; they teach the segmenter, so the first group is model-labelled
 
-It takes about 45 CPU minutes, mostly for DINOv2, which runs on a GPU if there is one. The same command resumes.
+It takes about an hour on one core, mostly for DINOv2, which runs on a GPU if there is one. The same command resumes.
 """
 
 import argparse
@@ -53,6 +53,10 @@ _OF_CAMVID |= {"pedestrian": "person", "cyclist": "any cyclist"}
 _OF_COMMA = {0x402020: "road", 0xFF0000: "road", 0x808060: "undrivable", 0x00FF66: "movable", 0xCC00FF: "ego vehicle"}
 _IDS = {name: index for index, name in enumerate(ANNOTATIONS)}
 
+_MERGED = {"rider": "person", "train": "bus"}
+"""The photos show too few of these for the generator to learn them."""
+_DRAWN = tuple(name for name in CLASSES if name not in _MERGED)
+_DRAWN_IDS = np.array([_DRAWN.index(_MERGED.get(name, name)) for name in CLASSES], np.uint8)
 _LEAST_ROAD, _MOST_HOOD = 0.04, 0.15
 _TOWN = ("building", "sidewalk", "car", "person")
 _LEAST_TOWN = 0.06
@@ -162,12 +166,12 @@ def label(out: Path, segmenter: Segmenter) -> None:
             continue
         ids = segmenter.label(read_image(photo))
         if len(list(photo.parent.iterdir())) > 1 or _shows_a_street(ids):
-            write_png(file, ids)
+            write_png(file, _DRAWN_IDS[ids])
         else:
             shutil.rmtree(photo.parent)
     colors = dict(zip(labels.named("cityscapes").names, labels.named("cityscapes").to_dict()["colors"], strict=True))
     colors["ego vehicle"] = [60, 60, 90]
-    table = {"names": CLASSES, "colors": [colors[name] for name in CLASSES], "values": list(range(len(CLASSES))), "ignore": [255]}
+    table = {"names": _DRAWN, "colors": [colors[name] for name in _DRAWN], "values": list(range(len(_DRAWN))), "ignore": [255]}
     durable.write_json(out / "table.json", table)
 
 
@@ -176,7 +180,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("sources", type=Path)
     parser.add_argument("-o", "--out", type=Path, required=True)
-    parser.add_argument("--steps", type=int, default=1200, help="of the segmenter's training")
+    parser.add_argument("--steps", type=int, default=1500, help="of the segmenter's training")
     parser.add_argument("--every", type=int, default=3, help="it learns from one in so many annotated photos")
     parser.add_argument("--rows", type=int, default=18, help="of the patches in which it sees a photo")
     parser.add_argument("--dinov2", type=Path, help="its weights, in place of the published small ones")

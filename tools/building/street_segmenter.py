@@ -35,7 +35,7 @@ _GROUPS = {
 ANNOTATIONS = {name: (name,) for name in CLASSES} | _GROUPS
 """The ids of annotated maps count these, each with the classes that it allows."""
 
-_SMALL = ("pole", "traffic light", "traffic sign", "any sign", "any cyclist", *_PEOPLE)
+_RARE = ("pole", "traffic light", "traffic sign", *_VEHICLES[1:], *_PEOPLE)
 _PATCH, _CELL = 14, 16
 """The pixels that a patch has for DINOv2, and for the decoder."""
 _CROP, _BATCH = 10, 8
@@ -99,16 +99,23 @@ class Segmenter:
         return present[F.interpolate(chances, photo.shape[:2], mode="bilinear").max(1).indices[0]].byte().cpu().numpy()
 
     def fit(self, annotated: Sequence[Path], num_steps: int) -> None:
-        """Learn from photos, each of which has a PNG of `ANNOTATIONS` beside it."""
+        """Learn from photos, each of which has a PNG of `ANNOTATIONS` beside it.
+
+        Half of the crops are centered on a class, and each class is as likely. Otherwise, no bus or traffic light is found.
+        """
         place, decoder = self._runtime.place, self._decoder.train()
         examples = [self._example(photo) for photo in progress.follow(annotated, "reading annotated photos", len(annotated))]
         allowed = place(torch.tensor([[name in names for name in CLASSES] for names in ANNOTATIONS.values()]))
-        weights = place(torch.tensor([2.5 if name in _SMALL else 1.0 for name in ANNOTATIONS]))
+        areas = np.stack([ids.flatten().bincount(minlength=len(ANNOTATIONS))[: len(CLASSES)].cpu() for *_, ids in examples])
+        chances = areas**0.5 / np.maximum(1, (areas**0.5).sum(0))
+        weights = place(torch.tensor([2.0 if name in _RARE else 1.0 for name in ANNOTATIONS]))
         optimizer = torch.optim.AdamW(decoder.parameters(), weight_decay=0.05)
         schedule = torch.optim.lr_scheduler.OneCycleLR(optimizer, _RATE, num_steps, pct_start=0.05)
         random = np.random.default_rng(0)
         for _ in progress.follow(range(num_steps), "training the segmenter", num_steps):
-            crops = [_crop(examples[index], random) for index in random.integers(len(examples), size=_BATCH)]
+            crops = [_crop(examples[index], None, random) for index in random.integers(len(examples), size=_BATCH // 2)]
+            wanted = random.choice(areas.any(0).nonzero()[0], _BATCH // 2)
+            crops += [_crop(examples[random.choice(len(examples), p=chances[:, name])], name, random) for name in wanted]
             images, patches, ids = (torch.stack(part) for part in zip(*crops, strict=True))
             found, ids = decoder(_recolored(images), patches).permute(0, 2, 3, 1).softmax(-1), ids.long()
             optimizer.zero_grad()
@@ -122,9 +129,13 @@ class Segmenter:
         return image, patches, self._runtime.place(torch.from_numpy(ids.astype(np.uint8)))
 
 
-def _crop(example: Sequence[Tensor], random: np.random.Generator) -> list[Tensor]:
-    """Cut the same patches out of an image, its features and its ids."""
-    top, left = (np.clip(random.integers(-2, side - _CROP + 3), 0, side - _CROP) for side in example[1].shape[1:])
+def _crop(example: Sequence[Tensor], wanted: int | None, random: np.random.Generator) -> list[Tensor]:
+    """Cut the same patches out of an image, its features and its ids: anywhere, or around a pixel of the `wanted` class."""
+    grid = np.array(example[1].shape[1:])
+    center = (
+        random.integers(grid) if wanted is None else random.choice((example[2] == wanted).nonzero().cpu().numpy()) // (_CELL // 2)
+    )
+    top, left = np.clip(center + random.integers(-2, 3, 2) - _CROP // 2, 0, grid - _CROP)
     sides = (_CELL, 1, _CELL // 2)
     return [each.narrow(-2, n * top, n * _CROP).narrow(-1, n * left, n * _CROP) for each, n in zip(example, sides, strict=True)]
 

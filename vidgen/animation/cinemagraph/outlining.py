@@ -53,6 +53,8 @@ _MIN_SCORE = 0.85
 """The overlap that SAM must expect with the true outline."""
 _MIN_COVERED = 0.85
 """Of what the head is sure of, which must be inside an outline."""
+_BACKDROP_OVERLAP = 0.1
+"""Given a box that fills the photo, SAM may outline the backdrop, which overlaps the subject by less."""
 _MIN_SUSPECTED = 0.75
 """Of an outline, which must be at or near what the head suspects."""
 
@@ -153,7 +155,10 @@ class Outliner:
 
     def disputed(self, mask: np.ndarray) -> np.ndarray:
         """Return the areas at the outline of a mask about which SAM clearly disagrees when it is given only the mask's box."""
-        second = self.at(box=Component.of(mask).box.tolist()).mask
+        box = Component.of(mask).box.tolist()
+        second = self.at(box=box).mask
+        if overlap(second, mask) < _BACKDROP_OVERLAP:
+            second = self.at(self._spread_over(mask), box).mask
         reach_pixels = self._patch_pixels / 2
         is_far = (mask & ~grown(second, reach_pixels)) | (second & ~grown(mask, reach_pixels))
         return connected_to(grown(~mask, 1), mask ^ second) & grown(is_far, reach_pixels)

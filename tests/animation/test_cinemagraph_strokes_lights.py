@@ -1,4 +1,4 @@
-"""A painted sky flows along its strokes, lights twinkle at night, and fireworks run outward."""
+"""A painted sky flows along its strokes, lights twinkle, fireworks run outward, and aurora and lava glow."""
 
 import cv2
 import numpy as np
@@ -7,7 +7,7 @@ import pytest
 import vidgen
 from tests.animation.test_cinemagraph_fluids import PHOTO, SIZE, flows, regions_of
 from tests.animation.test_cinemagraph_wind_flames_camera import SLIVERS, loop, recognizing
-from vidgen.animation.cinemagraph.contents import PhotoContents, find_regions
+from vidgen.animation.cinemagraph.contents import find_regions
 from vidgen.animation.cinemagraph.grids import coordinates
 from vidgen.animation.cinemagraph.motion import Arrow, estimate_motion
 from vidgen.animation.cinemagraph.outlining import Outliner
@@ -32,15 +32,15 @@ def swirl():
     return picture
 
 
-def test_a_painted_sky_is_found_with_its_stars_and_a_smooth_or_noisy_one_drifts(monkeypatch):
-    recognizing(monkeypatch, sky=np.s_[:12], thing=np.s_[5:7, 11:13])
+def test_a_painted_sky_is_found_with_its_stars_and_another_drifts(monkeypatch):
+    recognizing(monkeypatch, sky=np.s_[:12], thing=np.s_[5:7, 11:13], details={"brushwork": np.s_[:8]})
     painting = swirl()
     painting[120:] = (20, 60, 20)
     regions = find_regions(painting)
     assert (regions[:110] == RegionKind.BRUSHWORK).mean() > 0.98
     assert not regions[125:].any()
-    for photo in (cv2.GaussianBlur(painting, (0, 0), 3), PHOTO):
-        assert set(np.unique(find_regions(photo))) == {RegionKind.STILL, RegionKind.SKY}
+    recognizing(monkeypatch, sky=np.s_[:12], details={"brushwork": np.s_[:2]})
+    assert set(np.unique(find_regions(painting))) == {RegionKind.STILL, RegionKind.SKY}
 
 
 def test_a_swirl_turns_as_a_whole_and_stays_sharp_above_still_ground():
@@ -92,7 +92,7 @@ def steered(photo, **options):
 
 
 def test_lights_twinkle_at_night_each_in_its_own_time_but_not_on_people(monkeypatch):
-    recognizing(monkeypatch, being=np.s_[8:12, 18:22])
+    recognizing(monkeypatch, being=np.s_[8:12, 18:22], details={"lights": np.s_[:]})
     monkeypatch.setattr(Outliner, "is_available", False)
     photo = street(0)
     frames, motion = steered(photo)
@@ -106,7 +106,7 @@ def test_lights_twinkle_at_night_each_in_its_own_time_but_not_on_people(monkeypa
 
 
 def test_by_day_lights_only_twinkle_if_they_are_named_or_painted(monkeypatch):
-    recognizing(monkeypatch)
+    recognizing(monkeypatch, details={"lights": np.s_[:]})
     photo = street(100)
     assert not find_regions(photo).any()
     for options in ({"pointers": [("lights", "auto")]}, {"mask": to_colors(regions_of(lamps=np.s_[30:60]))}):
@@ -116,7 +116,7 @@ def test_by_day_lights_only_twinkle_if_they_are_named_or_painted(monkeypatch):
 
 
 def test_one_light_is_stilled_by_a_click_and_all_by_their_strength(monkeypatch):
-    recognizing(monkeypatch)
+    recognizing(monkeypatch, details={"lights": np.s_[:]})
     photo = street(0)
     frames, _ = steered(photo, pointers=[(LAMPS[0], "still")])
     assert [np.ptp(frames[:, y, x], axis=0).any() for x, y in LAMPS] == [False, True, True]
@@ -126,7 +126,7 @@ def test_one_light_is_stilled_by_a_click_and_all_by_their_strength(monkeypatch):
 
 
 def test_fireworks_and_their_light_run_outward_in_their_own_color(monkeypatch):
-    recognizing(monkeypatch, sky=np.s_[:])
+    recognizing(monkeypatch, sky=np.s_[:], details={"fireworks": np.s_[2:12, 7:17]})
     photo = burst()
     frames, motion = steered(photo, only=["fireworks"])
     assert motion.description == "fireworks burst; the rest is still"
@@ -142,15 +142,50 @@ def test_fireworks_and_their_light_run_outward_in_their_own_color(monkeypatch):
     assert (frames == photo)[:, radii > 65].all()
 
 
-@pytest.mark.parametrize(("name", "background"), [("plant", 0), ("thing", 0), ("sky", 150)])
-def test_blooms_wheels_and_rays_in_a_bright_sky_are_no_fireworks(name, background, monkeypatch):
-    recognizing(monkeypatch, **{name: np.s_[:]})
-    assert not PhotoContents(np.maximum(burst(), background)).fireworks.any()
+def test_a_wide_sign_glows_as_a_whole(monkeypatch):
+    recognizing(monkeypatch, details={"lights": np.s_[:]})
+    photo = street(0)
+    photo[100:116, 60:76] = (60, 210, 210)
+    sign = steered(photo)[0][:, 103:113, 63:73, 1]
+    assert np.ptp(sign.mean((1, 2))) > max(25, 3 * sign.std((1, 2)).max())
 
 
-@pytest.mark.parametrize("kind", [RegionKind.BRUSHWORK, RegionKind.LAMPS, RegionKind.FIREWORKS])
+def test_stars_twinkle_in_their_places(monkeypatch):
+    recognizing(monkeypatch, sky=np.s_[:12], details={"stars": np.s_[:12]})
+    photo = np.full((*SIZE, 3), 20, np.uint8)
+    photo[10:100:20, 10::20] = 120
+    frames, _ = steered(photo)
+    assert np.ptp(frames[:, 10:100:20, 10::20, 0], axis=0).mean() > 30
+    assert frames[:, 20:100:20].max() < 25
+
+
+def test_an_aurora_shimmers_before_its_stars_and_follows_the_word_sky(monkeypatch):
+    recognizing(monkeypatch, sky=np.s_[:12], details={"aurora": np.s_[2:8]})
+    photo = np.full((*SIZE, 3), 20, np.uint8)
+    photo[20:80, :, 1] = 130 + 25 * np.sin(np.arange(SIZE[1]) / 2)
+    photo[10, 100] = 255
+    frames, motion = steered(photo)
+    assert motion.description == "an aurora shimmers; the rest is still"
+    assert np.median(np.ptp(frames[:, 50, :, 1], axis=0)) > 40
+    assert (frames[:, 10, :, 0].argmax(1) == 100).all()
+    assert (frames == photo)[:, 130:].all()
+    assert (steered(photo, strengths={"sky": 0})[0] == photo).all()
+
+
+def test_lava_runs_down_between_still_rocks(monkeypatch):
+    recognizing(monkeypatch, details={"lava": np.s_[2:14, 10:14]})
+    photo = PHOTO // 6
+    photo[20:140, 105:135] = PHOTO[20:140, 105:135] * (1.1, 0.5, 0) + (60, 0, 0)
+    frames, motion = steered(photo, only=["lava"])
+    assert motion.description == "lava flows; the rest is still"
+    assert np.median(motion.velocity[40:120, 110:130, 1]) > 0.1
+    assert np.median(np.ptp(frames[:, 40:120, 110:130, 0], axis=0)) > 20
+    assert (frames == photo)[:, :, :95].all()
+
+
+@pytest.mark.parametrize("kind", [kind for kind in RegionKind if kind >= RegionKind.BRUSHWORK])
 @pytest.mark.parametrize("place", [*SLIVERS, np.s_[:]])
 def test_any_mask_of_these_kinds_leaves_what_is_far_untouched(kind, place):
     regions = regions_of(**{kind.name: place})
-    is_far = distance_to(regions > 0) > 10
+    is_far = distance_to(regions > 0) > (25 if kind == RegionKind.HAIR else 10)
     assert (loop(PHOTO, regions, 2)[:, is_far] == PHOTO[is_far]).all()

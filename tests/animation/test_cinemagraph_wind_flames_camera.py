@@ -77,7 +77,7 @@ def unlikeness(first, second, window):
     return np.abs(cv2.warpAffine(second[..., 0], fit, part.shape[::-1], flags=cv2.INTER_CUBIC | cv2.WARP_INVERSE_MAP) - part).mean()
 
 
-def recognizing(monkeypatch, bloom=np.s_[:0], wall=np.s_[:0], opening=np.s_[:0], **boxes):
+def recognizing(monkeypatch, bloom=np.s_[:0], wall=np.s_[:0], opening=np.s_[:0], details=(), **boxes):
     """Stands in for the heads: each class is certain in its box of patches, and the rest is still. Things stand on the ground."""
     classes = np.zeros((16, 24), int)
     for name, patches in boxes.items():
@@ -90,7 +90,11 @@ def recognizing(monkeypatch, bloom=np.s_[:0], wall=np.s_[:0], opening=np.s_[:0],
     parts = np.zeros_like(classes)
     parts[wall], parts[opening] = 1, 2
     vessel = np.eye(3, dtype=np.float32)[parts]
-    recognition = head.Recognition(probabilities, blooms, blooms, probabilities, np.ones_like(blooms), disparity, vessel)
+    fine = np.zeros_like(classes)
+    for name, patches in dict(details).items():
+        fine[patches] = head.DETAILS.index(name)
+    fine = np.eye(len(head.DETAILS), dtype=np.float32)[fine]
+    recognition = head.Recognition(probabilities, blooms, blooms, probabilities, np.ones_like(blooms), disparity, vessel, fine)
     monkeypatch.setattr(head, "recognize", lambda photo: recognition)
 
 

@@ -1,4 +1,4 @@
-"""Collages for `fluid_head.py`: cut-outs and drawn flames, smoke, fountains, flags, lamps and lettering on labelled photos.
+"""Collages for `fluid_head.py`: cut-outs and drawn flames, smoke, fireworks, snow, flags and the like on labelled photos.
 
 Few freely licensed photos show these. DINOv2 sees a drawn flame much as a real one, and the labels of a collage are exact.
 The numbers in this file only set how varied the drawings are; lengths are in pixels of a collage.
@@ -42,6 +42,14 @@ class Collage:
     def darken(self) -> None:
         """Make it evening, by warm light."""
         self.pixels *= self.random.uniform(0.08, 0.7) * np.array([1, 0.8, 0.6]) ** self.random.uniform(0, 2)
+
+    def nightfall(self) -> None:
+        """Make it a blue or a black night."""
+        self.pixels *= self.random.uniform(0.03, 0.4) * np.array([0.4, 0.6, 1]) ** self.random.uniform(0, 2)
+
+    def shows(self, name: str) -> np.ndarray:
+        """Where a label is, as a soft mask."""
+        return blurred(self.labels == self.names.index(name), 1)
 
     def defocus(self) -> None:
         """Blur all that is there so far."""
@@ -129,7 +137,7 @@ def lamp(collage: Collage) -> None:
         shape = (np.abs(Y - y) < radius) & (np.abs(X - x) < 0.8 * radius - 0.25 * (Y - y))
         collage.paint(np.full(3, 40), blurred((np.abs(X - x) < radius / 5) & (y < Y), 0.7), "thing")
     collage.glow(x, y, radius)
-    collage.paint(np.array([255, random.uniform(170, 255), random.uniform(60, 220)]), blurred(shape, 1.2), "solid")
+    collage.paint(np.array([255, random.uniform(170, 255), random.uniform(60, 220)]), blurred(shape, 1.2), "lamp")
 
 
 def smoke(collage: Collage) -> None:
@@ -181,6 +189,119 @@ def _spray(collage: Collage) -> np.ndarray:
         splash = random.normal((base, x), (5, 22), (1500, 2))
         density += np.histogram2d(*splash.T, SIDE, [(0, SIDE)] * 2)[0]
     return 1 - np.exp(-random.uniform(0.3, 0.9) * blurred(density, 0.55) * np.exp(0.5 * collage.noise(3, 7)))
+
+
+def burst(collage: Collage) -> None:
+    """Fireworks in the sky: sparks leave the center of a sphere, droop, and leave whole or dotted trails."""
+    random = collage.random
+    center, radius = random.uniform((0.15, 0.1), (0.85, 0.45)) * SIDE, random.uniform(25, 100)
+    ways = random.normal(size=(random.integers(80, 400), 3))
+    ways = (ways / np.linalg.norm(ways, axis=1, keepdims=True))[:, :2] * random.uniform(0.7, 1, (len(ways), 1))
+    ages = np.linspace(random.uniform(0.02, 0.5), 1, 8)[:, None]
+    trails = center + radius * (ages * ways[:, None] + ages**3 * (0, random.uniform(0, 0.3)))
+    colors = random.choice([(255, 190, 90), (255, 70, 60), (255, 235, 210), (120, 255, 140), (130, 150, 255), (255, 110, 220)], 2)
+    light = np.zeros((2 * SIDE, 2 * SIDE, 3), np.uint8)
+    for trail in np.rint(32 * trails).astype(np.int32):
+        for part, color in zip((trail[:5], trail[4:]), colors * random.uniform(0.4, 1), strict=True):
+            cv2.polylines(light, [part], False, color.tolist(), 1, cv2.LINE_AA, 4)
+    sparks = cv2.resize(light, (SIDE, SIDE), interpolation=cv2.INTER_AREA).astype(np.float32)
+    sparks *= np.exp(random.uniform(0, 0.8) * collage.noise(1.5, 1.5))[..., None] * collage.shows("sky")[..., None].clip(0.6)
+    collage.pixels += random.uniform(1, 1.8) * sparks + random.uniform(0.2, 0.8) * blurred(sparks, 9)
+    collage.labels[blurred(sparks.max(2), 4) > 12] = collage.names.index("fireworks")
+
+
+def aurora(collage: Collage) -> None:
+    """Curtains of upright rays in the sky, which are sharp and green at their winding hem and fade upward into another color."""
+    random = collage.random
+    light = np.zeros((SIDE, SIDE, 3), np.float32)
+    for _ in range(random.integers(2, 5)):
+        hem = random.uniform(0.1, 0.45) * SIDE + random.normal(0, 0.35) * (X - SIDE / 2) + 14 * collage.noise(70, 200)
+        rise = (hem - Y) / random.uniform(20, 70)
+        rays = np.exp(random.uniform(0.05, 0.3) * collage.noise(4, 150) + 0.5 * collage.noise(45, 200))
+        glow = blurred(np.exp(-rise.clip(0)) * (rise > 0), random.uniform(2, 7)) * rays
+        top = random.choice([(30, 150, 110), (150, 50, 190), (40, 120, 160), (190, 60, 110)])
+        share = (rise / 1.5).clip(0, 1)[..., None]
+        light += glow[..., None] * (share * top + (1 - share) * (random.uniform(20, 110), 200, random.uniform(70, 160)))
+    light *= (sky := collage.shows("sky")[..., None])
+    collage.pixels += 255 * np.tanh(light / 255) + 150 * sky * (random.random((SIDE, SIDE, 1)) < 0.002)
+    collage.labels[collage.shows("sky") > 0.5] = collage.names.index("any")
+    collage.labels[light.max(2) > 35] = collage.names.index("aurora")
+
+
+def stars(collage: Collage) -> None:
+    """Many faint stars and a few bright ones."""
+    random = collage.random
+    points = (random.random((SIDE, SIDE)) < random.uniform(0.005, 0.04)) * random.lognormal(4, 0.9, (SIDE, SIDE))
+    collage.pixels += (blurred(points, random.uniform(0.35, 0.7)) * collage.shows("sky"))[..., None]
+    collage.labels[collage.shows("sky") > 0.5] = collage.names.index("stars")
+
+
+def volcano(collage: Collage) -> None:
+    """An eruption at night: a glowing column above a cone of lava, and the trails of what it throws."""
+    random = collage.random
+    x, top = random.uniform((0.3, 0.4), (0.7, 0.65)) * SIDE
+    collage.pixels *= random.uniform(0.2, 0.7)
+    trails = np.zeros((SIDE, SIDE), np.uint8)
+    ages = np.linspace(0, random.uniform(1.2, 2.2), 16)  # a stone turns at 1
+    for side, height in random.normal((0, 0.5 * top), (random.uniform(8, 25), 0.25 * top), (random.integers(40, 200), 2)):
+        trail = np.column_stack([x + side * ages, top - abs(height) * ages * (2 - ages)])
+        cv2.polylines(trails, [np.rint(16 * trail).astype(np.int32)], False, random.uniform(20, 110), 1, cv2.LINE_AA, 4)
+    rise = (top + 8 - Y).clip(0)
+    column = (rise > 0) * np.exp(-(((X - x) / (12 + random.uniform(0.1, 0.4) * rise)) ** 2) - rise / random.uniform(80, 250))
+    heat = column * np.exp(0.2 * collage.noise(9, 22)) * random.uniform(0.35, 0.8) + trails / 400
+    collage.pixels += blurred(heat, 25)[..., None] * (200, 35, 10)
+    _burn(collage, heat)
+    lava(collage, (x, top))
+
+
+def lava(collage: Collage, summit: tuple[float, float] | None = None) -> None:
+    """A dark cone, with glowing streams that wind down from its top, or with a cracked crust."""
+    random = collage.random
+    x, top = summit or random.uniform((0.3, 0.1), (0.7, 0.5)) * SIDE
+    depth = (Y - top).clip(0)
+    around = ((X - x) / (20 + random.uniform(1, 2) * depth)).astype(np.float32)
+    relief = sum(collage.noise(size, size) * size / 24 for size in (24, 9, 3))
+    is_cone = (np.abs(around) < 1 + 0.04 * relief) & (top + relief < Y)
+    collage.paint(random.uniform(12, 45) * np.exp(0.35 * relief)[..., None] * (1.15, 1, 1), blurred(is_cone, 0.8), "still")
+    grain = random.uniform(12, 60)
+    field = cv2.remap(collage.noise(grain, grain * random.uniform(1, 6)), SIDE * (0.5 + around / 2), Y, cv2.INTER_LINEAR)
+    width = random.uniform(0.1, 0.4) * np.exp(0.6 * collage.noise(60, 60))
+    heat = is_cone * np.exp(-(((field + 0.15 * relief) / width) ** 2)) * np.exp(0.25 * collage.noise(2.5, 5))
+    collage.pixels += blurred(heat, 7)[..., None] * (110, 15, 0)
+    _burn(collage, heat * random.uniform(0.3, 0.6))
+    collage.labels[blurred(heat, 3) > 0.15] = collage.names.index("lava")
+
+
+def snow(collage: Collage) -> None:
+    """Falling snow."""
+    _flakes(collage, (250, 250, 255), collage.random.integers(60, 350), collage.random.uniform(0.8, 1.8), 1.2)
+
+
+def petals(collage: Collage) -> None:
+    """Petals or leaves in the wind."""
+    color = collage.random.choice([(255, 190, 210), (255, 225, 235), (245, 130, 170), (235, 150, 50), (210, 40, 50)])
+    _flakes(collage, color, collage.random.integers(20, 80), collage.random.uniform(1.5, 2.6), 2)
+
+
+def sparks(collage: Collage) -> None:
+    """Embers in the air."""
+    _flakes(collage, (255, 160, 50), collage.random.integers(40, 150), 0.7, 3)
+
+
+def _flakes(collage: Collage, color: Sequence[int], count: int, radius: float, elongation: float) -> None:
+    """Ellipses of many sizes all over the scene, of which the near ones are out of focus. People and flames keep their labels."""
+    random = collage.random
+    labels = collage.labels.copy()
+    for share, size, softness in ((0.65, 0.7, 0.4), (0.3, 1.2, 0.6), (0.05, 2, 1.5)):
+        ink = np.zeros((SIDE, SIDE), np.uint8)
+        for center in random.integers(0, 16 * SIDE, (round(share * count), 2)).tolist():
+            axes = np.rint(16 * radius * size * random.uniform(0.6, 1.2) * np.array([random.uniform(1, elongation), 1]))
+            angle, opacity = random.uniform((0, 150), (180, 255))
+            cv2.ellipse(ink, center, axes.astype(int).tolist(), angle, 0, 360, opacity, cv2.FILLED, cv2.LINE_AA, 4)
+        collage.paint(color * (1 + 0.05 * collage.noise(3, 3))[..., None], blurred(ink / np.float32(255), softness), "flakes")
+    is_near = cv2.dilate((collage.labels != labels).view(np.uint8), np.ones((15, 15), np.uint8)) > 0
+    is_kept = np.isin(labels, [collage.names.index(name) for name in ("being", "fire")])
+    collage.labels = np.where(is_kept, labels, np.where(is_near, collage.names.index("flakes"), collage.names.index("any")))
 
 
 def _flag_pattern(random: np.random.Generator, u: np.ndarray, v: np.ndarray) -> np.ndarray:

@@ -38,6 +38,10 @@ _MIN_VISIBLE_AREA, _MIN_AREA_IN_PORTRAIT = 0.05, 0.3
 """Shares of the photo. In a portrait, the viewer looks at the face."""
 _SUBJECT_AREA = 0.01
 """People, animals and what catches the eye can be the subject from this share of the photo on."""
+_MIN_HAIR_AREA = 0.06
+"""From this share of the photo on, waving hair carries a portrait."""
+_MINOR_KINDS = (RegionKind.LAMPS, RegionKind.FLAKES, RegionKind.HAIR)
+"""Otherwise, these alone are too little motion."""
 _TRIAL_CELLS, _TRIAL_STEP = 320, 19
 _CHANGE_LEVELS = 16
 """In a small trial of the loop, a pixel that changes by this much is seen to move."""
@@ -64,7 +68,9 @@ def shows_motion(photo: np.ndarray, regions: np.ndarray, min_area: float = _MIN_
 
 def moves_too_little(contents: PhotoContents, motion: PhotoMotion) -> bool:
     """Tell whether only a few percent of a photo would visibly move, and its subject is not among them."""
-    regions = motion.regions * (motion.regions != RegionKind.LAMPS)  # twinkling alone is too little, however many lights there are
+    if (motion.regions == RegionKind.HAIR).mean() > _MIN_HAIR_AREA:
+        return False
+    regions = motion.regions * ~np.isin(motion.regions, _MINOR_KINDS)
     motion = replace(motion, regions=regions)
     if not shows_motion(contents.photo, regions, _MIN_AREA_IN_PORTRAIT if contents.is_portrait else _MIN_VISIBLE_AREA):
         return True

@@ -14,9 +14,11 @@ from vidgen.animation.cinemagraph import head
 from vidgen.animation.cinemagraph.depth_maps import sharpened
 from vidgen.animation.cinemagraph.detection import refined
 from vidgen.animation.cinemagraph.fireworks import fireworks_in
+from vidgen.animation.cinemagraph.flakes import flakes_in
 from vidgen.animation.cinemagraph.grids import convex_hull, extent, sampled
+from vidgen.animation.cinemagraph.hair import hair_in, is_loose
 from vidgen.animation.cinemagraph.head import CERTAIN, LIKELY, SUSPECTED
-from vidgen.animation.cinemagraph.lights import blaze_in, bolts_in, is_like_a_candle, is_night, lamps_in, small_flame_in
+from vidgen.animation.cinemagraph.lights import blaze_in, bolts_in, is_daylight, is_like_a_candle, lamps_in, small_flame_in
 from vidgen.animation.cinemagraph.loose_things import LooseThings
 from vidgen.animation.cinemagraph.naming import Finder
 from vidgen.animation.cinemagraph.outlining import Outliner
@@ -54,8 +56,16 @@ _POLE_OVERSHOOT = 0.3
 _BLAZE_AREA = 0.02
 """Share of the photo from which a fire also has dim, red tongues."""
 _MIN_LIGHTNING_AREA = 0.01
-_MIN_LAMPS_AREA, _MAX_LAMP_AREA = 0.0003, 0.02
-"""Shares of the photo: the least of all lights that shows, and the most of a thing that can be a lamp."""
+_DETAILS = {
+    RegionKind.HAIR: ("hair", 0.01),
+    RegionKind.LAMPS: ("lights", 0.003),
+    RegionKind.FIREWORKS: ("fireworks", 0.01),
+    RegionKind.AURORA: ("aurora", 0.02),
+    RegionKind.LAVA: ("lava", 0.003),
+    RegionKind.FLAKES: ("flakes", 0.01),
+}
+"""For each kind, the head's name for it, and the share of the photo of which the head must be certain."""
+_MIN_STARS_AREA, _AMONG_LAMPS = 0.02, SUSPECTED / 2
 
 _MIN_CLOTH_AREA = 0.002
 _MIN_SUBJECT_AREA, _MAX_SUBJECT_AREA = 0.01, 0.8
@@ -102,6 +112,13 @@ class PhotoContents:
         """That a pixel shows any of these classes of the head, float32 [H,W]."""
         return resize_mask(head.probability_of(self._recognized.probabilities, *names), self.size)
 
+    def detail(self, name: str) -> np.ndarray:
+        """That a pixel shows one of the head's `DETAILS`, float32 [H,W]."""
+        return resize_mask(self._detail_of_patches(name), self.size)
+
+    def _detail_of_patches(self, name: str) -> np.ndarray:
+        return np.ascontiguousarray(self._recognized.details[..., head.DETAILS.index(name)])
+
     @cached_property
     def protected(self) -> np.ndarray:
         """Lettering, people and animals."""
@@ -118,13 +135,15 @@ class PhotoContents:
         if (self.photo == self.photo[0, 0]).all():  # the head would take it for sky
             return np.zeros(self.size, np.uint8)
         regions = self._fluids.copy()
-        if (bolts := self._bolts() & ~self.fireworks).any():
+        fireworks = self.outline_of(RegionKind.FIREWORKS, regions)
+        if (bolts := self._bolts() & ~fireworks).any():
             regions[np.isin(regions, (*SKIES, RegionKind.SMOKE))] = RegionKind.STILL  # bolts do not drift
             regions[bolts] = RegionKind.LIGHT
         is_held = resize_regions(self.loose_things.bouquets.view(np.uint8), self.size) > 0
         regions[self._foliage(is_solid=(regions == RegionKind.STILL) & ~is_held)] = RegionKind.FOLIAGE
         regions[self._flames()] = RegionKind.FIRE
-        regions[self.fireworks] = RegionKind.FIREWORKS
+        regions[self.outline_of(RegionKind.LAVA, regions)] = RegionKind.LAVA
+        regions[fireworks] = RegionKind.FIREWORKS
         if regions.any():
             regions[self.protected] = RegionKind.STILL
         self.loose_things.draw(self.loose_things.plants() + self.loose_things.hanging(), regions)
@@ -137,27 +156,63 @@ class PhotoContents:
             sails = bodies_under(regions * (boats == 0), thing)  # that were taken for flags
             boats[thing | sails] = number
         add_bodies(regions, boats, [RegionKind.FLOATING] * len(self.solids.floating))
-        if (is_night(self.photo) or self.fireworks.any()) and (lamps := self.lamps_among(regions)).mean() > _MIN_LAMPS_AREA:
-            regions[lamps] = RegionKind.LAMPS
+        regions[self.outline_of(RegionKind.LAMPS, regions)] = RegionKind.LAMPS
+        if (hair := self.outline_of(RegionKind.HAIR, regions)).any() and is_loose(hair, self.faces):
+            regions[hair] = RegionKind.HAIR
+        regions[self.outline_of(RegionKind.FLAKES, regions)] = RegionKind.FLAKES
         return regions
 
-    def lamps_among(self, regions: np.ndarray) -> np.ndarray:
-        """What can twinkle. What shines on people, large things, plants, water or the ground is a reflection."""
-        reflects = self.probability("being", "plant", "cloth", "fire", "lightning", *head.LEVEL_CLASSES) > LIKELY
-        reflects |= regions == RegionKind.FIRE
-        reflects |= without_small(self.probability("thing") > LIKELY, _MAX_LAMP_AREA * self._area)
-        is_free = np.isin(regions, (RegionKind.STILL, RegionKind.SKY, RegionKind.LAMPS)) & ~grown(reflects, self._patch_pixels / 2)
-        lamps = lamps_in(self.photo, is_free)
-        return lamps & ~self._beings if lamps.any() else lamps
+    def outline_of(self, kind: RegionKind, regions: np.ndarray, *, is_named: bool = False) -> np.ndarray:
+        """The hair, lamps, fireworks, aurora, lava or flakes among other regions. If a user names them, a suspicion is enough."""
+        name, min_area = _DETAILS[kind]
+        rough = self._rough(name, min_area, is_named=is_named)
+        if kind == RegionKind.LAMPS:
+            stars = self._rough("stars", _MIN_STARS_AREA, is_named=is_named) & (regions == RegionKind.SKY)
+            return stars | self._lamps(rough, regions, is_named=is_named)
+        if not rough.any():
+            return rough
+        if kind == RegionKind.HAIR:
+            being = head.probability_of(self._recognized.probabilities, "being")
+            return connected_to(rough, hair_in(self.photo, self._detail_of_patches("hair"), self._detail_of_patches("face"), being))
+        if kind == RegionKind.AURORA:
+            return connected_to(rough, np.isin(self._fluids, SKIES))
+        if kind == RegionKind.FLAKES:
+            return flakes_in(self.photo, (self.detail(name) > SUSPECTED) & ~self.protected)  # most are far smaller than a patch
+        return blaze_in(self.photo, rough) if kind == RegionKind.LAVA else fireworks_in(self.photo, rough)
+
+    def _lamps(self, sure: np.ndarray, regions: np.ndarray, *, is_named: bool) -> np.ndarray:
+        """What shines at and among the lights that the head is sure of. If a user names them, any glint counts, even by day."""
+        if is_named:
+            rough = sure | (self.probability("plant", "cloth", *head.LEVEL_CLASSES) < LIKELY)
+        elif sure.any() and not is_daylight(self.photo[sure]):
+            rough = self.detail("lights") > _AMONG_LAMPS
+        else:
+            return np.zeros(self.size, bool)
+        return lamps_in(self.photo, rough & np.isin(regions, (RegionKind.STILL, RegionKind.SKY, RegionKind.LAMPS)) & ~self._beings)
+
+    def _rough(self, name: str, min_area: float, *, is_named: bool) -> np.ndarray:
+        """Where the head sees a detail; nowhere, unless it is certain of some share of the photo."""
+        if is_named:
+            return self.detail(name) > SUSPECTED
+        return (self.detail(name) > LIKELY) & ((self._detail_of_patches(name) > CERTAIN).mean() > min_area)
 
     @cached_property
-    def fireworks(self) -> np.ndarray:
-        """Bursts of sparks."""
-        return fireworks_in(self.photo, self.probability("sky", "smoke", "lightning", "fire", "fountain"))
+    def faces(self) -> np.ndarray:
+        """Faces, with their ears and necks."""
+        return self.detail("face") > LIKELY
+
+    @cached_property
+    def kind_of_sky(self) -> RegionKind:
+        """Whether the sky is an aurora, is painted in strokes, or drifts."""
+        if self._rough(*_DETAILS[RegionKind.AURORA], is_named=False).any():
+            return RegionKind.AURORA
+        sky = head.probability_of(self._recognized.probabilities, "sky")
+        is_painted = np.average(self._detail_of_patches("brushwork"), weights=sky**2 + 1e-9) > LIKELY
+        return RegionKind.BRUSHWORK if is_painted else RegionKind.SKY
 
     @cached_property
     def _fluids(self) -> np.ndarray:
-        return refined(self._recognized.probabilities, self.photo)
+        return refined(self._recognized.probabilities, self.photo, self.kind_of_sky)
 
     @property
     def sky(self) -> np.ndarray:

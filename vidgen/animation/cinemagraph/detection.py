@@ -6,7 +6,6 @@ import numpy as np
 from vidgen.animation.cinemagraph.grids import coordinates, extent, grid_size, odd_side, sampled, smoothed, touched_cells
 from vidgen.animation.cinemagraph.head import CLASSES, probability_of
 from vidgen.animation.cinemagraph.regions import RegionKind, resize_regions
-from vidgen.animation.cinemagraph.strokes import is_painted
 from vidgen.animation.images import resize_mask
 from vidgen.media.imaging.areas import connected_to, enclosed_by
 from vidgen.media.imaging.conditions import resize_image
@@ -19,9 +18,6 @@ _MIN_AREA = 0.01
 """Share of the photo below which a finding is more likely an error than the subject."""
 _CERTAIN = 0.8
 """Probability that a region must reach somewhere."""
-
-_PAINTED_SKY_GAIN = 2
-"""The head has only seen photos. Where it is sure of a part of a painted sky, it is half as sure of the rest."""
 
 _OUTLINE_CELLS = 960
 _NUM_COLORS = 48
@@ -59,7 +55,7 @@ _FALL_SHARE = 0.8
 """Of the probability of water, from which a place is a fall or a fountain."""
 
 
-def refined(probabilities: np.ndarray, photo: np.ndarray) -> np.ndarray:
+def refined(probabilities: np.ndarray, photo: np.ndarray, kind_of_sky: RegionKind = RegionKind.SKY) -> np.ndarray:
     """Sky, water and smoke at the size of a photo, uint8 [H,W] of `RegionKind`, from the head's probabilities, [h,w,K]."""
     size = photo.shape[0], photo.shape[1]
     regions = np.zeros(size, np.uint8)
@@ -67,15 +63,13 @@ def refined(probabilities: np.ndarray, photo: np.ndarray) -> np.ndarray:
     fluids = np.dstack([probability_of(probabilities, *names) for names in _FLUIDS.values()])
     if fluids.max() <= _CERTAIN:
         return regions
-    if has_strokes := is_painted(photo, fluids[..., 0]):
-        fluids[..., 0] = np.minimum(_PAINTED_SKY_GAIN * fluids[..., 0], 1 - fluids[..., 1:].sum(2))
     coarse = np.dstack([(1 - fluids.sum(2)).clip(0), fluids])
     small = resize_image(photo, grid_size(size, _OUTLINE_CELLS))
     substances = resize_mask(snapped(coarse, small), size).argmax(2)
     for index, kind in enumerate(_FLUIDS, 1):
         mask = connected_to(resize_mask(coarse[..., index], size) > _CERTAIN, substances == index)
-        if kind == RegionKind.SKY and has_strokes:
-            regions[_painted_sky(photo, mask)] = RegionKind.BRUSHWORK
+        if kind == RegionKind.SKY and kind_of_sky != RegionKind.SKY:
+            regions[_painted_sky(photo, mask)] = kind_of_sky
             continue
         if kind == RegionKind.SKY:
             mask &= ~(_thin_things(photo, mask) | _sun(photo, mask))

@@ -1,12 +1,20 @@
-"""Find fireworks: bursts are places from which thin bright lines run in all directions."""
+"""Outline fireworks, and find their bursts: places from which thin bright lines run in all directions."""
 
 import cv2
 import numpy as np
 
-from vidgen.animation.cinemagraph.grids import coordinates, extent, gradient, grid_size, line_tensor, odd_side, smoothed
+from vidgen.animation.cinemagraph.grids import (
+    coordinates,
+    extent,
+    gradient,
+    grid_size,
+    line_tensor,
+    odd_side,
+    smoothed,
+    touched_cells,
+)
 from vidgen.animation.cinemagraph.lights import highlights
 from vidgen.animation.images import resize_mask
-from vidgen.media.imaging.areas import connected_to
 from vidgen.media.imaging.conditions import resize_image
 from vidgen.media.imaging.masks import closed, grown, without_holes
 
@@ -15,35 +23,22 @@ _LINE_EXTENTS = 0.008
 """Over this distance, lines have one direction."""
 _NOISE_LEVELS = 4.0
 _RADII_EXTENTS = (0.05, 0.1, 0.2)
-_MIN_BURST, _SURE_BURST = 0.2, 0.4
-"""The share of a disk in which lines run toward its center, less that in which they are parallel. One burst must be sure."""
-_MIN_AIR = 0.15
-"""The head has seen no fireworks, and only suspects them of being fire, lightning or spray."""
+_MIN_BURST = 0.2
+"""The share of a disk in which lines run toward its center, less that in which they are parallel."""
 _APART_EXTENTS = 0.06
-_SPARK_EXTENTS, _SPARK_LEVELS = 0.01, 45
+_SPARK_EXTENTS, _SPARK_LEVELS = 0.01, 30
 """The greatest width of a spark, and its least contrast."""
 _GAP_EXTENTS = 0.02
 """Between the sparks of a burst."""
-_MAX_SKY_LEVELS = 110
-"""The median brightness between the sparks."""
 
 
-def fireworks_in(photo: np.ndarray, air: np.ndarray) -> np.ndarray:
-    """The bursts in a dark sky, with the gaps between their sparks, bool [H,W].
-
-    Args:
-        air: the probability that a place shows something in the air, on any grid. It tells a burst from a wheel or a bloom.
-    """
+def fireworks_in(photo: np.ndarray, rough: np.ndarray) -> np.ndarray:
+    """The sparks in a rough area, with the gaps between them, bool [H,W]."""
     small = resize_image(photo, grid_size(photo.shape, _LINE_CELLS))
-    size, gap_cells = small.shape[:2], _GAP_EXTENTS * extent(small.shape)
-    may_be_air = smoothed(resize_mask(air, size), _GAP_EXTENTS) > _MIN_AIR
-    is_spark = may_be_air & (highlights(small, _SPARK_EXTENTS).max(2) > _SPARK_LEVELS)
-    is_burst = may_be_air & (resize_mask(_burst_scores(small, np.ones(size, bool)), size) > _SURE_BURST)
-    found = connected_to(is_burst, grown(closed(is_spark, gap_cells), gap_cells / 2))
-    between = cv2.cvtColor(small, cv2.COLOR_RGB2GRAY)[found & ~is_spark]
-    if not between.size or np.median(between) > _MAX_SKY_LEVELS:
-        return np.zeros(photo.shape[:2], bool)
-    return resize_mask(without_holes(found, 4 * gap_cells**2).astype(np.float32), (photo.shape[0], photo.shape[1])) > 0.5
+    gap_cells = _GAP_EXTENTS * extent(small.shape)
+    is_spark = touched_cells(rough, (small.shape[0], small.shape[1])) & (highlights(small, _SPARK_EXTENTS).max(2) > _SPARK_LEVELS)
+    found = without_holes(grown(closed(is_spark, gap_cells), gap_cells / 2), (4 * gap_cells) ** 2)
+    return resize_mask(found.astype(np.float32), (photo.shape[0], photo.shape[1])) > 0.5
 
 
 def from_bursts(photo: np.ndarray, mask: np.ndarray) -> np.ndarray:

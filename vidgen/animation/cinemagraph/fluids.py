@@ -58,6 +58,8 @@ _SPARK_TRAVEL_EXTENTS = 0.02
 _STROKE_EXTENTS, _STROKE_TRAVEL_EXTENTS = 0.04, 0.035
 """Narrower things in a painted sky are strokes, which go so far in a cycle."""
 _STROKE_SHARPENING = 0.4
+_STAR_EXTENTS, _CURTAIN_EXTENTS = 0.008, 0.12
+"""The rays of an aurora are between these widths."""
 
 _RIPPLE_CELLS = 960
 _RIPPLES = ((0.05, 36), (0.025, 24), (0.014, 18))
@@ -83,7 +85,8 @@ def fluid_layers(photo: np.ndarray, motion: PhotoMotion, num_frames: int, random
         if RegionKind.RIVER in kinds and mask.any():
             foam = _foam(photo, mask) & (regions != RegionKind.FALL)  # the streaks of a fall slide along themselves
             parts = {_Current: mask & ~foam, _Foam: mask & grown(foam, _FOAM_TRAVEL_EXTENTS * extent(mask.shape))}
-        layers += [kind(photo, part, motion.velocity, num_frames, random) for kind, part in parts.items() if part.any()]
+        moving = {kind: part for kind, part in parts.items() if motion.velocity[part].any()}
+        layers += [kind(photo, part, motion.velocity, num_frames, random) for kind, part in moving.items()]
     if (mask := motion.regions == RegionKind.LAKE).any():
         layers.append(_Ripples(photo, mask, motion.strength_of(RegionKind.LAKE), num_frames, random))
     return layers
@@ -292,7 +295,7 @@ class _Spray(_Advection):
 
 
 class _Sparks(_Spray):
-    """Fireworks. Their sparks go a short way, or those near the center of a burst would swell."""
+    """Fireworks and lava. Their sparks go a short way, or those near the center of a burst would swell."""
 
     travel_extents = _SPARK_TRAVEL_EXTENTS
 
@@ -312,7 +315,22 @@ class _Strokes(_Current):
         return cv2.addWeighted(moved, 1 + _STROKE_SHARPENING, cv2.GaussianBlur(moved, (3, 3), 0), -_STROKE_SHARPENING, 0)
 
 
-_OWN_ADVECTIONS = {RegionKind.FOUNTAIN: _Spray, RegionKind.FIREWORKS: _Sparks, RegionKind.BRUSHWORK: _Strokes}
+class _Rays(_Current):
+    """An aurora. Its rays wander along the curtains, before stars that stay."""
+
+    broad_extents = _CURTAIN_EXTENTS
+
+    def moving_part(self, colors: np.ndarray) -> np.ndarray:
+        return super().moving_part(cv2.medianBlur(colors, max(3, odd_side(_STAR_EXTENTS * self.extent))))
+
+
+_OWN_ADVECTIONS = {
+    RegionKind.FOUNTAIN: _Spray,
+    RegionKind.FIREWORKS: _Sparks,
+    RegionKind.LAVA: _Sparks,
+    RegionKind.BRUSHWORK: _Strokes,
+    RegionKind.AURORA: _Rays,
+}
 
 
 class _Ripples(FluidLayer):

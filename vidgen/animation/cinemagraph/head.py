@@ -25,6 +25,9 @@ PLANT_PARTS = ("other", "bloom", "leaf")
 """Outputs of a second head. A "leaf" is any green that is seen from near by; trees and lawns are "other"."""
 VESSEL_PARTS = ("other", "wall", "opening")
 """Outputs of a third head, for cups, bowls and pots. The "wall" includes a handle, a lid and a saucer."""
+DETAILS = ("other", "hair", "face", "lights", "stars", "fireworks", "aurora", "lava", "brushwork", "flakes")
+"""Outputs of a fourth head. "lights" are lit lamps, windows and signs, "brushwork" is a sky of visible strokes, and "flakes" are
+snow, petals or sparks in the air."""
 CERTAIN = 0.8
 LIKELY = 0.5
 SUSPECTED = 0.25
@@ -48,6 +51,7 @@ class Recognition(NamedTuple):
         salience: [h,w], their cosine with the class token. It is highest on what the photo is about.
         disparity: [h,w], which spans about 1 in a deep scene; its offset has no meaning.
         vessel: the probabilities of `VESSEL_PARTS`, [h,w,3].
+        details: the probabilities of `DETAILS`, [h,w,10].
     """
 
     probabilities: np.ndarray
@@ -57,6 +61,7 @@ class Recognition(NamedTuple):
     salience: np.ndarray
     disparity: np.ndarray
     vessel: np.ndarray
+    details: np.ndarray
 
 
 def recognize(photo: np.ndarray) -> Recognition:
@@ -66,9 +71,10 @@ def recognize(photo: np.ndarray) -> Recognition:
         OfflineError: DINOv2 is not in the cache and cannot be downloaded.
     """
     patches, salience = encode(photo)
+    probabilities, vessel, details = (classify(patches, name) for name in ("head", "vessels", "details"))
     _, bloom, leaf = classify(patches, "blooms").transpose(2, 0, 1)
     disparity = depth_inputs(patches) @ _layer("depth")["weight"]
-    return Recognition(classify(patches, "head"), bloom + leaf, bloom, patches, salience, disparity, classify(patches, "vessels"))
+    return Recognition(probabilities, bloom + leaf, bloom, patches, salience, disparity, vessel, details)
 
 
 def _layer(name: str) -> dict[str, np.ndarray]:

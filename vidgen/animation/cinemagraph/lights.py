@@ -25,13 +25,12 @@ _CANDLE_SURROUNDINGS, _SURROUNDINGS_PERCENTILE = 0.8, 75
 """Of its brightness, which this percentile of its surroundings must stay below."""
 _BOLT_EXTENTS, _BOLT_LEVELS = 0.03, 25
 """The greatest width of a bolt, and its least contrast."""
-_LAMP_EXTENTS = 0.025
-"""The greatest width of a light that twinkles."""
+_LAMP_EXTENTS, SIGN_EXTENTS = 0.025, 0.12
+"""The greatest width of a light that twinkles, and of one that glows."""
 _LAMP_LEVELS, _LAMP_CONTRAST_LEVELS = 170, 90
 """Its least brightness, and by how much it outshines its surroundings."""
 _LAMP_RIM_EXTENTS = 0.004
-_NIGHT_PERCENTILE, _NIGHT_LEVELS = 85, 90
-"""At night, this percentile of the photo is darker than this."""
+_DAY_LEVELS, _DAY_SATURATION = 90, 0.3
 
 
 def blaze_in(photo: np.ndarray, rough: np.ndarray) -> np.ndarray:
@@ -71,14 +70,15 @@ def highlights(photo: np.ndarray, width_extents: float = _LAMP_EXTENTS) -> np.nd
     return cv2.multiply(photo, cv2.merge([share] * 3), scale=1 / 255)
 
 
-def is_night(photo: np.ndarray) -> bool:
-    """Whether nearly all of a photo is dark."""
-    return bool(np.percentile(cv2.cvtColor(photo, cv2.COLOR_RGB2GRAY), _NIGHT_PERCENTILE) < _NIGHT_LEVELS)
+def is_daylight(colors: np.ndarray) -> bool:
+    """Whether pixels, uint8 [N,3], are mostly bright and pale. Around lamps, it is dark, or their light has a color."""
+    _, saturation, value = np.median(cv2.cvtColor(colors[None], cv2.COLOR_RGB2HSV)[0], axis=0)
+    return bool(value > _DAY_LEVELS and saturation < 255 * _DAY_SATURATION)
 
 
 def lamps_in(photo: np.ndarray, rough: np.ndarray) -> np.ndarray:
-    """Lamps, lit windows and stars, with their rims."""
-    is_bright = (photo.max(2) > _LAMP_LEVELS) & (highlights(photo).max(2) > _LAMP_CONTRAST_LEVELS)
+    """Lamps, lit windows and signs, with their rims."""
+    is_bright = (photo.max(2) > _LAMP_LEVELS) & (highlights(photo, SIGN_EXTENTS).max(2) > _LAMP_CONTRAST_LEVELS)
     return rough & grown(is_bright & rough, max(1, _LAMP_RIM_EXTENTS * extent(rough.shape)))
 
 

@@ -25,10 +25,12 @@ from vidgen.media.imaging.masks import components, distance_to, nearest_filled
 LAYERS = (
     [RegionKind.SKY],
     [RegionKind.BRUSHWORK],
+    [RegionKind.AURORA],
     [RegionKind.SMOKE],
     [RegionKind.SEA, RegionKind.RIVER, RegionKind.FALL],
     [RegionKind.FOUNTAIN],
     [RegionKind.FIRE],
+    [RegionKind.LAVA],
     [RegionKind.FIREWORKS],
     [RegionKind.PAINTED],
 )
@@ -94,6 +96,7 @@ class PhotoMotion:
         wind: 1 if it blows to the right, -1 to the left.
         camera: None if it stands.
         frozen: what keeps the pixels of the photo whatever passes over it, bool [H,W]; or None.
+        faces: beside which hair comes to rest, bool [H,W]; or None.
         factors: on the strength, for each kind.
         journeys: the solid things that travel, from far to near.
         notes: sentences about requests that could not be followed as they were given.
@@ -106,6 +109,7 @@ class PhotoMotion:
     wind: int = 1
     camera: CameraMove | DriveMove | None = None
     frozen: np.ndarray | None = None
+    faces: np.ndarray | None = None
     factors: tuple[float, ...] = (1.0,) * len(RegionKind)
     journeys: Sequence[Journey] = ()
     notes: Sequence[str] = ()
@@ -137,8 +141,13 @@ def _way(dx: float, dy: float) -> str:
     return ("right", "down", "left", "up")[round(2 * math.atan2(dy, dx) / math.pi)]
 
 
-def estimate_motion(photo: np.ndarray, regions: np.ndarray, arrows: Sequence[Arrow] = (), speed: float = 1.0) -> PhotoMotion:
+def estimate_motion(
+    photo: np.ndarray, regions: np.ndarray, arrows: Sequence[Arrow] = (), speed: float = 1.0, gusts: Sequence[Arrow] = ()
+) -> PhotoMotion:
     """The motion that suits the regions of a photo, uint8 [H,W,3]. An arrow steers the kind nearest to it; lakes then flow.
+
+    Args:
+        gusts: further arrows, which only tell the direction of the wind.
 
     Raises:
         InputError: nothing moves.
@@ -151,7 +160,7 @@ def estimate_motion(photo: np.ndarray, regions: np.ndarray, arrows: Sequence[Arr
     regions, steered = _assigned(regions, arrows)
     kinds = resize_regions(regions, grid_size(size, _FIELD_CELLS))
     streaks = _streaks(photo, regions, kinds.shape)
-    wind = _wind(photo, regions, [arrow for kind in SKIES for arrow in steered.get(kind, [])])
+    wind = _wind(photo, regions, [*gusts, *(arrow for kind in SKIES for arrow in steered.get(kind, []))])
 
     def field_of(kind: RegionKind, body: np.ndarray) -> np.ndarray:
         if kind in steered:
@@ -205,10 +214,10 @@ def nearness(plane: np.ndarray) -> np.ndarray:
     return _FAR_SIZE + (1 - _FAR_SIZE) * (rows - far_row).clip(0) / depth_rows
 
 
-def _wind(photo: np.ndarray, regions: np.ndarray, sky_arrows: Sequence[Arrow]) -> int:
-    """1 or -1: the way that arrows on the sky point, or else the way that flags fly; without either, to the right."""
-    if sky_arrows:
-        return -1 if sum(arrow.dx for arrow in sky_arrows) < 0 else 1
+def _wind(photo: np.ndarray, regions: np.ndarray, arrows: Sequence[Arrow]) -> int:
+    """1 or -1: the way that some arrows point, or else the way that flags fly; without either, to the right."""
+    if arrows:
+        return -1 if sum(arrow.dx for arrow in arrows) < 0 else 1
     flags = [away_from_pole(photo, cloth.in_frame(regions.shape)) for cloth in components(regions == RegionKind.CLOTH)]
     return -1 if sum(outward[0] for outward in flags if outward is not None) < 0 else 1
 
@@ -222,6 +231,10 @@ def _natural(
         return everywhere * (wind, 0) * np.sqrt(nearness(body[::-1]))[::-1, None]
     if kind == RegionKind.BRUSHWORK:
         return along_strokes(photo, body, everywhere * (wind, 0))
+    if kind == RegionKind.AURORA:
+        return everywhere * (wind, 0)
+    if kind == RegionKind.LAVA:
+        return guided(everywhere * (0, 1), streaks)
     if kind == RegionKind.FIREWORKS:
         return guided(_unit(from_bursts(photo, body)), streaks)
     if kind == RegionKind.SMOKE:

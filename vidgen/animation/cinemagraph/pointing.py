@@ -13,7 +13,6 @@ from vidgen.animation.cinemagraph.head import LIKELY, SUSPECTED
 from vidgen.animation.cinemagraph.plumes import mouth_in, mouth_of
 from vidgen.animation.cinemagraph.regions import BODIES, KINDS, RegionKind, bodies_under
 from vidgen.animation.cinemagraph.solids import CHIMNEYS, VESSELS
-from vidgen.animation.cinemagraph.strokes import is_painted
 from vidgen.animation.images import size_text
 from vidgen.errors import ConfigError, InputError
 from vidgen.media.imaging.areas import connected_to
@@ -44,8 +43,15 @@ _KINDS["auto"] = {**_KINDS["sway"], **_KINDS["flow"], **_KINDS["flicker"], "lake
 _OTHERWISE = {"sway": RegionKind.CLOTH, "flow": RegionKind.PAINTED, "flicker": RegionKind.LIGHT}
 _VAPORS = {"steam": (RegionKind.STEAM_SOURCE, VESSELS), "smoke": (RegionKind.SMOKE_SOURCE, CHIMNEYS)}
 """Each of these movements has a kind of source, and the names of things that it usually rises from."""
-_LIGHT_WORDS = {"lights": RegionKind.LAMPS, "fireworks": RegionKind.FIREWORKS}
-_OF_LIGHTS = ("auto", "flicker", "still")
+_DETAILS = {
+    RegionKind.HAIR: (("hair",), "sway"),
+    RegionKind.FIREWORKS: (("fireworks",), "flicker"),
+    RegionKind.LAVA: (("lava",), "flow"),
+    RegionKind.AURORA: (("aurora",), "flow"),
+    RegionKind.LAMPS: (("lights", "stars"), "flicker"),
+    RegionKind.FLAKES: (("flakes", "snow", "petals", "sparks"), "flow"),
+}
+"""The words for the kinds that the head finds better than the detector and SAM do, and the movement of each."""
 _MIN_PROBABILITY = 0.15
 """Over an outline. It is low, since the user has already said that this moves."""
 _MAX_PENDANT_AREA = 0.1
@@ -96,11 +102,7 @@ def pointed(regions: np.ndarray, contents: PhotoContents, pointers: Sequence[Poi
         point = None if isinstance(pointer.at, str) else np.multiply(pointer.at, scale)
         if pointer.movement in _VAPORS or (pointer.movement == "auto" and str(pointer.at).lower() in _VAPORS):
             _add_vapor(regions, pointer, point, contents)
-        elif pointer.movement in _OF_LIGHTS and str(pointer.at).lower() in _LIGHT_WORDS:
-            _add_lights(regions, pointer, contents)
-        elif pointer.movement in _OF_LIGHTS and point is not None and _lights_at(point, regions).any():
-            regions[_lights_at(point, regions)] *= pointer.movement != "still"
-        else:
+        elif not _add_detail(regions, pointer, point, contents):
             _add_motion(regions, pointer, point, contents)
     return regions
 
@@ -172,21 +174,22 @@ def _draw(regions: np.ndarray, pointer: Pointer, outline: np.ndarray, contents: 
         regions[outline | bodies_under(regions, outline)] = kind
 
 
-def _add_lights(regions: np.ndarray, pointer: Pointer, contents: PhotoContents) -> None:
-    """Let all lights twinkle even by day, or all fireworks burst; or still them."""
-    kind = _LIGHT_WORDS[str(pointer.at).lower()]
-    if pointer.movement == "still":
-        regions[regions == kind] = RegionKind.STILL
-        return
-    if not (found := contents.fireworks if kind == RegionKind.FIREWORKS else contents.lamps_among(regions)).any():
-        hint = f"paint them in #{KINDS[kind].color}, and pass that as `mask`"
-        raise InputError(f"{pointer}: found nothing", hint=hint)
-    regions[found] = kind
-
-
-def _lights_at(point: np.ndarray, regions: np.ndarray) -> np.ndarray:
-    """The mask of the lamp or the fireworks that were already found at a pixel; SAM might answer with the whole building."""
-    return connected_to(point_mask(point, regions.shape), np.isin(regions, list(_LIGHT_WORDS.values())))
+def _add_detail(regions: np.ndarray, pointer: Pointer, point: np.ndarray | None, contents: PhotoContents) -> bool:
+    """Move or still hair, lights and their like, and tell whether the pointer meant any. SAM would answer with the whole person."""
+    for kind, (words, movement) in _DETAILS.items():
+        if pointer.movement not in ("auto", "still", movement) or (point is None and str(pointer.at).lower() not in words):
+            continue
+        is_meant = np.ones(regions.shape, bool) if point is None else point_mask(point, regions.shape)
+        mask = connected_to(is_meant, regions == kind)
+        may_add = point is None or not (mask.any() or regions[is_meant].any() or kind in (RegionKind.LAMPS, RegionKind.FLAKES))
+        if pointer.movement != "still" and may_add:
+            mask |= connected_to(is_meant, contents.outline_of(kind, regions, is_named=point is None))
+        if mask.any():
+            regions[mask] = RegionKind.STILL if pointer.movement == "still" else kind
+            return True
+        if point is None and pointer.movement == "auto":
+            raise InputError(f"{pointer}: found nothing", hint=f"paint it in #{KINDS[kind].color}, and pass that as `mask`")
+    return False
 
 
 def _add_vapor(regions: np.ndarray, pointer: Pointer, point: np.ndarray | None, contents: PhotoContents) -> None:
@@ -288,8 +291,7 @@ def _kind(pointer: Pointer, contents: PhotoContents, outline: np.ndarray) -> Reg
     likelihoods = {name: float(contents.probability(name)[outline].mean()) for name in kinds}
     likeliest = max(likelihoods, key=likelihoods.__getitem__)
     if likelihoods[likeliest] >= _MIN_PROBABILITY:
-        has_strokes = likeliest == "sky" and is_painted(contents.photo, np.maximum(contents.probability("sky"), outline))
-        return RegionKind.BRUSHWORK if has_strokes else kinds[likeliest]
+        return contents.kind_of_sky if likeliest == "sky" else kinds[likeliest]
     if pointer.movement == "auto":
         if being > max(thing, SUSPECTED):
             return RegionKind.CHEST

@@ -24,6 +24,7 @@ class RegionKind(IntEnum):
     before what is behind it. A LIGHT, such as lightning, flickers and keeps its shape. A FLOATING body rocks, and a CHEST
     breathes. Steam or smoke that the photo does not have rises from each STEAM_SOURCE and SMOKE_SOURCE. BRUSHWORK is a sky in
     a painting, which flows along its strokes. What is small and bright twinkles among LAMPS, and runs outward in FIREWORKS.
+    An AURORA is a sky whose rays wander and glow. Small light spots among FLAKES are snow, petals or sparks, and drift.
     """
 
     STILL = 0
@@ -49,6 +50,10 @@ class RegionKind(IntEnum):
     BRUSHWORK = 20
     LAMPS = 21
     FIREWORKS = 22
+    AURORA = 23
+    LAVA = 24
+    HAIR = 25
+    FLAKES = 26
 
 
 class Traits(NamedTuple):
@@ -77,6 +82,7 @@ KINDS = {
     RegionKind.STILL: Traits("000000"),
     RegionKind.SKY: Traits("87ceeb", ("sky",), "sky drifts", 0.6, has_direction=True),
     RegionKind.BRUSHWORK: Traits("6a5acd", ("sky",), "sky flows along its strokes", 1.5),
+    RegionKind.AURORA: Traits("7fffd4", ("sky",), "an aurora shimmers", 1.2, catches_eye=True),
     RegionKind.SMOKE: Traits("ff8c00", ("smoke",), "smoke drifts", 2.2, has_direction=True, catches_eye=True),
     RegionKind.FALL: Traits("da70d6", ("water",), "water falls", 5.0, has_direction=True, catches_eye=True),
     RegionKind.RIVER: Traits("32cd32", ("water",), "water flows", 2.0, has_direction=True),
@@ -85,9 +91,12 @@ KINDS = {
     RegionKind.LAKE: Traits("20b2aa", ("water",), "water ripples"),
     RegionKind.FOUNTAIN: Traits("9370db", ("water",), "a fountain plays", 7.0, catches_eye=True),
     RegionKind.FIRE: Traits("dc143c", ("smoke", "fire"), "flames flicker", 7.0, catches_eye=True),
+    RegionKind.LAVA: Traits("b22222", ("lava",), "lava flows", 1.2, catches_eye=True),
     RegionKind.LIGHT: Traits("f0e68c", ("lightning",), "light flickers", catches_eye=True),
     RegionKind.FIREWORKS: Traits("ff7f50", ("fireworks",), "fireworks burst", 1.6, catches_eye=True),
     RegionKind.LAMPS: Traits("eee8aa", ("lights",), "lights twinkle"),
+    RegionKind.FLAKES: Traits("b0c4de", ("flakes",), "flakes drift"),
+    RegionKind.HAIR: Traits("d2691e", ("hair",), "hair waves", catches_eye=True),
     RegionKind.FOLIAGE: Traits("9acd32", ("plants",), "plants sway"),
     RegionKind.PLANT: Traits("2e8b57", ("plants",), "plants sway", is_body=True, catches_eye=True),
     RegionKind.CLOTH: Traits("ff69b4", ("cloth",), "cloth waves", is_body=True, catches_eye=True),

@@ -12,10 +12,12 @@ from vidgen.animation.cinemagraph.breathing import Breathing
 from vidgen.animation.cinemagraph.camera_paths import CameraMove
 from vidgen.animation.cinemagraph.corridor import Drive, DriveMove
 from vidgen.animation.cinemagraph.cutouts import Layers
+from vidgen.animation.cinemagraph.flakes import Flakes, flakes_in
 from vidgen.animation.cinemagraph.flames import Flames, Flicker
 from vidgen.animation.cinemagraph.fluids import fluid_layers
 from vidgen.animation.cinemagraph.foliage import Foliage
 from vidgen.animation.cinemagraph.grids import extent
+from vidgen.animation.cinemagraph.hair import Hair
 from vidgen.animation.cinemagraph.journeys import Traveler, plate_without
 from vidgen.animation.cinemagraph.motion import PhotoMotion
 from vidgen.animation.cinemagraph.parallax import Parallax
@@ -24,7 +26,7 @@ from vidgen.animation.cinemagraph.regions import SOURCES, RegionKind, to_colors
 from vidgen.animation.cinemagraph.rigid import focus
 from vidgen.animation.cinemagraph.rocking import Rocking
 from vidgen.animation.cinemagraph.swaying import Swinging, Waving, is_cloth, reach_pixels
-from vidgen.animation.cinemagraph.twinkles import Bursts, Twinkle
+from vidgen.animation.cinemagraph.twinkles import Bursts, Shimmer, Twinkle
 from vidgen.animation.cinemagraph.wind import Wind
 from vidgen.media.imaging.masks import Component, components, nearest_filled
 
@@ -61,7 +63,7 @@ class LoopRenderer:
         wind = Wind(motion.wind, num_frames, random.spawn(1)[0])
         self._photo = photo
         self._frozen = motion.frozen
-        scene = plate_without(photo, motion.journeys)
+        scene, motion, flakes = _without_flakes(plate_without(photo, motion.journeys), motion, wind)
         sources = [(area, kind) for kind in SOURCES for area in _largest(motion.regions == kind)]
         is_source = np.isin(motion.regions, SOURCES)
         motion = _continued(motion, is_source) if sources else motion
@@ -78,10 +80,12 @@ class LoopRenderer:
             *fluid_layers(self._plate, behind, num_frames, random),
             *_foliage(scene, self._plate, behind, swinging, wind),
             *self.bodies,
+            *_hair(scene, motion, wind),
             *(Breathing(chest, photo.shape, num_frames, motion.strength_of(RegionKind.CHEST)) for chest in chests),
             *(Traveler(photo, scene, journey, num_frames) for journey in motion.journeys),
             *_lights(scene, motion, num_frames, random),
             *(Plume(scene, area, kind, wind, motion.strength_of(kind)) for area, kind in sources),
+            *flakes,
         ]
         self._camera = _camera(photo, motion)
 
@@ -124,6 +128,23 @@ def _continued(motion: PhotoMotion, hidden: np.ndarray) -> PhotoMotion:
     return replace(motion, regions=nearest_filled(motion.regions, ~hidden), velocity=nearest_filled(motion.velocity, ~hidden))
 
 
+def _without_flakes(photo: np.ndarray, motion: PhotoMotion, wind: Wind) -> tuple[np.ndarray, PhotoMotion, list[Flakes]]:
+    """The photo and its motion as they go on behind the flakes, and those."""
+    mask = motion.regions == RegionKind.FLAKES
+    strength = motion.strength_of(RegionKind.FLAKES)
+    if not (strength and mask.any() and (cores := flakes_in(photo, mask)).any()):
+        return photo, motion, []
+    layers = Layers(photo, [Component.of(cores)])
+    has_fire = bool(np.isin(motion.regions, (RegionKind.FIRE, RegionKind.LAVA)).any())
+    return layers.plate, _continued(motion, cores), [Flakes(layers.cut_out(0, 0), photo.shape, wind, strength, has_fire=has_fire)]
+
+
+def _hair(photo: np.ndarray, motion: PhotoMotion, wind: Wind) -> Iterator[_Layer]:
+    if (mask := motion.regions == RegionKind.HAIR).any():
+        faces = np.zeros_like(mask) if motion.faces is None else motion.faces
+        yield Hair(photo, mask, faces, wind, motion.strength_of(RegionKind.HAIR))
+
+
 def _taken_apart(
     photo: np.ndarray, motion: PhotoMotion, bodies: list[Body], wind: Wind
 ) -> tuple[np.ndarray, PhotoMotion, list[Swinging | Waving]]:
@@ -154,6 +175,9 @@ def _lights(photo: np.ndarray, motion: PhotoMotion, num_frames: int, random: np.
         yield Flicker(photo, fire, strength, num_frames, random, flashes=False)
     if (light := motion.regions == RegionKind.LIGHT).any():
         yield Flicker(photo, light, motion.strength_of(RegionKind.LIGHT), num_frames, random, flashes=True)
+    for kind in (RegionKind.AURORA, RegionKind.LAVA):
+        if (mask := motion.regions == kind).any():
+            yield Shimmer(photo, mask, motion.velocity[mask].mean(0), motion.strength_of(kind), num_frames, random)
     for kind, layer in ((RegionKind.LAMPS, Twinkle), (RegionKind.FIREWORKS, Bursts)):
         if (mask := motion.regions == kind).any():
             yield layer(photo, mask, motion.strength_of(kind), num_frames, random)

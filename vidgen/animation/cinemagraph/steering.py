@@ -51,12 +51,12 @@ class Steering:
     """Corrections to what moves in a photo, and how. Masks are files or arrays as large as the photo.
 
     Attributes:
-        only: which of "sky", "water", "smoke", "fire", "plants", "cloth", "boats", "lightning", "lights" and "fireworks" move;
-            all by default.
+        only: which of "sky", "water", "smoke", "fire", "plants", "cloth", "boats", "lightning", "lights", "fireworks", "lava",
+            "hair" and "flakes" move; all by default.
         mask: what moves, instead of what is found. It may be empty if a `camera` is chosen.
         freeze: what stays still, with every method.
         arrows: (x, y, dx, dy) each: what is at this pixel moves by so many pixels per frame, to the right and down. Sky and
-            water flow that way, and a solid object travels as a whole.
+            water flow that way, a solid object travels as a whole, hair and plants get their wind, and any other place flows.
         velocity: for everything that moves, instead of arrows: (dx, dy) in pixels per frame, or a flow file.
         pointers: (where, movement) each, in addition to what is found. Where is a pixel (x, y) or a word, such as "flag"; the
             movement is "sway", "flow", "flicker", "rock", "breathe", "steam", "smoke", "still", or "auto" for what suits it.
@@ -176,7 +176,7 @@ def steered_motion(
         arrows = [Arrow(*arrow) for arrow in steering.arrows]
         motion = _with_arrows(photo, read_arrows(arrows, scale, speed, regions, contents, frozen), speed)
 
-    motion = replace(motion, frozen=frozen)
+    motion = replace(motion, frozen=frozen, faces=_faces(contents) if (motion.regions == RegionKind.HAIR).any() else None)
     camera: CameraMove | DriveMove | None = None
     if steering.camera == "drive":
         camera = drive_into(contents, photo.name)
@@ -197,6 +197,14 @@ def steered_motion(
         if is_recognized and shows_little_else and not (is_directed or steering.chooses_regions):
             motion = replace(motion, suggestion=suggested_pointer(contents, 1 / scale))
     return _with_strengths(motion, steering.strengths)
+
+
+def _faces(contents: PhotoContents) -> np.ndarray | None:
+    """Painted hair also waves without DINOv2."""
+    try:
+        return contents.faces
+    except OfflineError:
+        return None
 
 
 def _with_camera(motion: PhotoMotion, camera: CameraMove | DriveMove) -> PhotoMotion:

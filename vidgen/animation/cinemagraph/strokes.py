@@ -1,4 +1,4 @@
-"""Tell a painted sky from a photographed one, and find the flow along its brush strokes."""
+"""Find the flow along the brush strokes of a painted sky."""
 
 import cv2
 import numpy as np
@@ -6,17 +6,8 @@ import numpy as np
 from vidgen.animation.cinemagraph.grids import extent, gradient, grid_size, line_tensor, smoothed
 from vidgen.animation.images import resize_mask
 from vidgen.media.imaging.conditions import resize_image
-from vidgen.media.imaging.masks import blurred, grown
 
 _CELLS = 400
-_MIN_AREA, _OUTLINE_CELLS = 0.03, 6
-"""The share of the picture that tells, and the margin in which slopes belong to what stands before the sky."""
-_SMOOTH_PERCENTILE, _PAINT_LEVELS = 25, 2.0
-"""A photographed sky is smooth somewhere, even between clouds. In paint, even that part has this slope, in levels per cell."""
-_SIDE_CELLS = 340
-"""On a grid with a shorter side, as of a thumbnail or a panorama, the same clouds are steeper."""
-_GRAIN_CELLS, _MIN_COHERENCE = 8, 0.2
-"""Strokes share a direction over this distance, and noise does not."""
 _STROKE_EXTENTS, _NOISE_LEVELS = 0.01, 1.0
 """Over this distance, strokes have one direction."""
 _LINK_POWER = 9
@@ -28,17 +19,6 @@ _SWIRL_EXTENTS = 0.12
 """Strokes that curve with a smaller radius would rather turn clockwise than follow the rough direction."""
 _CLEAR_COHERENCE = 0.3
 """From this on, the flow follows only the strokes."""
-
-
-def is_painted(photo: np.ndarray, sky: np.ndarray) -> bool:
-    """Whether a sky, given by its probability on any grid, is covered with brush strokes."""
-    slopes = _slopes(photo)
-    inside = grown(resize_mask(sky, slopes.shape[:2]) > 0.5, -_OUTLINE_CELLS)
-    if inside.mean() < _MIN_AREA:
-        return False
-    least_slope = np.percentile(np.hypot(*slopes[inside].T), _SMOOTH_PERCENTILE) * min(1, min(inside.shape) / _SIDE_CELLS)
-    _, coherence = _lines(blurred(line_tensor(slopes), _GRAIN_CELLS))
-    return bool(least_slope > _PAINT_LEVELS and np.median(coherence[inside]) > _MIN_COHERENCE)
 
 
 def along_strokes(photo: np.ndarray, body: np.ndarray, rough: np.ndarray) -> np.ndarray:

@@ -104,7 +104,24 @@ class Animate(Shaped, OneImage, Consent, ClipTask):
     """Let rain or snow fall, such as snow:0.3."""
     vary: Literal["motion", "texture", "layout"] = "motion"
     """What is new in a clip; texture includes cloth and solid objects."""
-    only: tuple[Literal["sky", "water", "smoke", "fire", "plants", "cloth", "lightning", "lights", "fireworks", "boats"], ...] = ()
+    only: tuple[
+        Literal[
+            "sky",
+            "water",
+            "smoke",
+            "fire",
+            "plants",
+            "cloth",
+            "hair",
+            "flakes",
+            "lightning",
+            "lights",
+            "fireworks",
+            "lava",
+            "boats",
+        ],
+        ...,
+    ] = ()
     """Move only this; can be repeated."""
     camera: Literal["auto", "push", "pan", "orbit", "dolly-zoom", "drive", "none"] = "auto"
     """Move the camera; auto does if little else moves, and drive needs a street."""

@@ -9,12 +9,14 @@ from vidgen.animation.cinemagraph.regions import SOURCES, SUBSTANCES, RegionKind
 from vidgen.animation.cinemagraph.rendering import NUM_FRAMES
 from vidgen.app.studio.edits import Document
 
-Group = Literal["sky", "water", "wind", "flames", "smoke", "light", "boats", "breath"]
+Group = Literal["sky", "water", "wind", "hair", "flakes", "flames", "smoke", "light", "boats", "breath"]
 _SUBSTANCES: dict[Group, list[str]] = {
     "sky": ["sky"],
     "water": ["water"],
     "wind": ["plants", "cloth"],
-    "flames": ["fire"],
+    "hair": ["hair"],
+    "flakes": ["flakes"],
+    "flames": ["fire", "lava"],
     "smoke": ["smoke"],
     "light": ["lightning", "lights", "fireworks"],
     "boats": ["boats"],

@@ -15,7 +15,7 @@ import { offerWipe, setWipe } from "./wipe.js";
 import { chooseTool, confirmSaved, isWorking, readMap, route, saver, state, view } from "./workspace.js";
 
 const BRUSHES = [{ name: "Stays still", color: [229, 72, 77] }, { name: "Moves", color: [47, 191, 113] }, { name: "Sways", color: [240, 180, 41] }];
-const GROUPS = { sky: "Sky", water: "Water", wind: "Wind", flames: "Flames", smoke: "Smoke and steam", light: "Light", boats: "Floating things", breath: "Breathing" };
+const GROUPS = { sky: "Sky", water: "Water", wind: "Wind", hair: "Hair", flakes: "Snow and petals", flames: "Flames", smoke: "Smoke and steam", light: "Light", boats: "Floating things", breath: "Breathing" };
 const HEAD = 12; // of an arrow, in pixels of the screen
 const MOORING = 0.1; // of the photo's width; a floating thing that is dragged farther gets an arrow
 let draft = null; // the latest answer of the server

@@ -192,10 +192,17 @@ def test_an_object_that_is_held_does_not_travel(monkeypatch, caplog, speed, free
     assert reason in caplog.text
 
 
-def test_an_arrow_that_cannot_move_what_it_is_on_says_so(monkeypatch, caplog):
+def test_an_arrow_on_the_background_moves_that_place_and_leaves_the_sky_its_way(monkeypatch):
     photo = thing_on_ground(monkeypatch)
-    animated(photo, 1, arrows=[(239, 159, 1, 0)])
-    assert "`arrow` 239,159: is on the background" in caplog.text
+    frames, motion = animated(photo, arrows=[(200, 120, -1, 0)])
+    assert motion.description == "sky drifts right, the painted part flows left; the rest is still"
+    assert motion.velocity[120, 200] == pytest.approx((-1, 0), abs=0.01)
+    assert np.ptp(frames[:, 112:128, 192:208], axis=0).mean() > 5
+    assert (frames == photo)[:, 60:, :160].all()
+
+
+def test_an_arrow_that_a_thing_cannot_follow_says_so(monkeypatch):
+    photo = thing_on_ground(monkeypatch)
     with pytest.raises(InputError, match="has an arrow already"):
         animated(photo, arrows=[(110, 70, 1, 0), (120, 90, -1, 0)])
     recognizing(monkeypatch, thing=np.s_[6:12, :4])

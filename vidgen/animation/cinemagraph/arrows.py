@@ -1,4 +1,7 @@
-"""Decide what each arrow means. On sky, water or smoke it steers the flow, and on a solid thing it sends that on a journey."""
+"""Decide what each arrow means. On sky, water or smoke it steers the flow, and on a solid thing it sends that on a journey.
+
+On what swings, it turns the wind. Anywhere else, the place around it begins to flow.
+"""
 
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -6,7 +9,8 @@ from typing import NamedTuple
 import numpy as np
 
 from vidgen.animation.cinemagraph.contents import PhotoContents
-from vidgen.animation.cinemagraph.grids import extent, point_mask
+from vidgen.animation.cinemagraph.detection import along_edges
+from vidgen.animation.cinemagraph.grids import extent, grid_size, point_mask, touched_cells
 from vidgen.animation.cinemagraph.head import LIKELY, PATCH_EXTENTS
 from vidgen.animation.cinemagraph.journeys import Journey
 from vidgen.animation.cinemagraph.motion import FLUIDS, Arrow
@@ -23,6 +27,9 @@ _SIDEWAYS_SHARE = 0.2
 """A smaller component of an arrow is the unsteadiness of a hand."""
 _MAX_FROZEN_SHARE = 0.05
 """A frozen area may overlap a traveling thing by this much, since a brush is not exact."""
+_PLACE_EXTENTS, _PLACE_CELLS = 0.12, 48
+"""The radius of the place that an arrow on the background moves, before its outline is fitted to the photo's colors."""
+_SWINGING = [RegionKind.HAIR, RegionKind.FLAKES, *(kind for kind in BODIES if kind != RegionKind.FLOATING)]
 
 
 class _NoTravelerError(Exception):
@@ -35,12 +42,14 @@ class Directions(NamedTuple):
     Attributes:
         regions: the regions, which go on behind the things that travel.
         arrows: those that steer fluids, in pixels of the photo.
+        gusts: those that turn the wind.
         notes: sentences about arrows that do not move what they are on.
     """
 
     regions: np.ndarray
     arrows: list[Arrow]
     journeys: list[Journey]
+    gusts: list[Arrow]
     notes: list[str]
 
 
@@ -52,18 +61,25 @@ def read_arrows(
     Raises:
         InputError: a thing cannot follow its arrow.
     """
-    result = Directions(regions.copy(), [], [], [])
+    result = Directions(regions.copy(), [], [], [], [])
     for original in given:
         name = f"`arrow` {original.x:g},{original.y:g}"
         arrow = Arrow(*np.multiply(original, np.tile(scale, 2)).tolist())
         if regions[int(arrow.y), int(arrow.x)] in FLUIDS:
             result.arrows.append(arrow)
             continue
+        if regions[int(arrow.y), int(arrow.x)] in _SWINGING:
+            result.gusts.append(arrow)
+            continue
         try:
             thing = _thing_at(arrow, regions, contents, frozen)
         except _NoTravelerError as reason:
             result.arrows.append(arrow)
             result.notes.append(f"{name}: {reason}")
+            continue
+        if thing is None:
+            result.arrows.append(arrow)
+            result.regions[_place_at(arrow, regions, contents, frozen)] = RegionKind.PAINTED
             continue
         if any(overlap(journey.mask, thing) > LIKELY for journey in result.journeys):
             raise InputError(f"{name}: this object has an arrow already", hint="give each object one arrow")
@@ -85,28 +101,38 @@ def _vacate(regions: np.ndarray, mask: np.ndarray) -> None:
     np.copyto(regions, nearest_filled(regions * np.isin(regions, FLUIDS), is_clear, vacant), where=vacant)
 
 
+def _place_at(arrow: Arrow, regions: np.ndarray, contents: PhotoContents, frozen: np.ndarray | None) -> np.ndarray:
+    """Return the mask of the scenery around the start of an arrow. It is empty if the arrow only just misses what flows anyway."""
+    start = point_mask(arrow[:2], regions.shape)
+    near = grown(start, PATCH_EXTENTS * extent(start.shape))
+    if np.isin(regions[near], FLUIDS).any():
+        return np.zeros_like(start)
+    disk = grown(touched_cells(start, grid_size(start.shape, _PLACE_CELLS)), _PLACE_EXTENTS * _PLACE_CELLS)
+    place = connected_to(start, near | (along_edges(disk.astype(np.float32), contents.photo) > LIKELY))
+    place &= np.isin(regions, (RegionKind.STILL, RegionKind.FOLIAGE, RegionKind.LAMPS)) & (near | ~contents.protected)
+    return place if frozen is None else place & ~frozen
+
+
 def _floating_at(arrow: Arrow, regions: np.ndarray) -> np.ndarray:
     return connected_to(point_mask(arrow[:2], regions.shape), regions == RegionKind.FLOATING)
 
 
-def _thing_at(arrow: Arrow, regions: np.ndarray, contents: PhotoContents, frozen: np.ndarray | None) -> np.ndarray:
-    """Return the mask of the whole thing at the start of an arrow, or raise `_NoTravelerError`."""
+def _thing_at(arrow: Arrow, regions: np.ndarray, contents: PhotoContents, frozen: np.ndarray | None) -> np.ndarray | None:
+    """Return the mask of the whole thing at the start of an arrow, None for scenery, or raise `_NoTravelerError`."""
     pixel = int(arrow.y), int(arrow.x)
     floats = regions[pixel] == RegionKind.FLOATING
     if not any(arrow[2:]):
         raise _NoTravelerError("has no length, so it moves no object")
     if frozen is not None and frozen[pixel]:
         raise _NoTravelerError("starts inside the freeze mask")
-    if regions[pixel] in (RegionKind.FOLIAGE, *BODIES) and not floats:
-        raise _NoTravelerError("starts on something that is animated in place and cannot follow an arrow")
+    if regions[pixel] == RegionKind.FOLIAGE:
+        return None
     try:
         solids = contents.solids
         thing = solids.outline_of_floating(_floating_at(arrow, regions)) if floats else solids.outline_at(arrow[:2])
     except OfflineError as error:
         raise _NoTravelerError(f"cannot look for an object there ({error})") from error
-    if thing is None:
-        raise _NoTravelerError("is on the background, not on an object that could follow an arrow")
-    if frozen is not None and frozen[thing].mean() > _MAX_FROZEN_SHARE:
+    if thing is not None and frozen is not None and frozen[thing].mean() > _MAX_FROZEN_SHARE:
         raise _NoTravelerError("is on an object that is partly frozen by the freeze mask, so it cannot move as a whole")
     return thing
 

@@ -227,7 +227,7 @@ def _with_camera(motion: PhotoMotion, camera: CameraMove | DriveMove) -> PhotoMo
 
 def _with_arrows(photo: InputImage, directions: Directions, speed: float) -> PhotoMotion:
     """Return the natural motion of the regions, as the arrows change it."""
-    regions, arrows, journeys, reasons = directions
+    regions, arrows, journeys, gusts, reasons = directions
     if arrows and not np.isin(regions, FLUIDS).any():
         problems = [*reasons[:1], "found no sky, water or smoke for an arrow to steer"]
         raise NothingFoundError("; ".join(problems), hint=_PAINT_HINT)
@@ -236,7 +236,7 @@ def _with_arrows(photo: InputImage, directions: Directions, speed: float) -> Pho
         log.warning("%s", note)
     if not regions.any():
         return PhotoMotion(regions, np.zeros((*photo.size, 2), np.float32), speed, journeys=journeys)
-    return replace(estimate_motion(photo.pixels, regions, arrows, speed), journeys=journeys, notes=notes)
+    return replace(estimate_motion(photo.pixels, regions, arrows, speed, gusts), journeys=journeys, notes=notes)
 
 
 def _with_strengths(motion: PhotoMotion, strengths: Mapping[str, float]) -> PhotoMotion:

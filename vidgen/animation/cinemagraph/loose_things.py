@@ -26,7 +26,7 @@ _SALIENCE_RANGE = 0.5
 _MIN_SALIENCE = 0.6
 _MIN_PLANT_AREA = 0.008
 """Share of the photo, from which SAM is asked."""
-_MIN_THING_SHARE = 0.1
+_MIN_THING_SHARE = 0.07
 """Of what is salient, which must be man-made for OWL-ViT to be asked."""
 _MIN_NEARNESS = 0.15
 """The second head sees at least this much of a near plant in a fruit, and less in a stone or a toy."""

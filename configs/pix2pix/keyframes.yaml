@@ -7,7 +7,7 @@ model:
   discriminator: null
   losses: {gan_weight: 0, l1_weight: 10}
   features: {likeness_weight: 4, texture_weight: 3, detail_weight: 3, max_shift: 4}
-  schedule: {epochs: 30, decay_epochs: 50, warmup_epochs: 1, learning_rate: 2.0e-3, final_rate_share: 0.02}
+  schedule: {epochs: 30, decay_epochs: 50, warmup_epochs: 1, learning_rate: 4.0e-3, final_rate_share: 0.02}
 data:
   root: data/keys
   target: styled
@@ -15,13 +15,12 @@ data:
   pairs: stills
   crop_width: 64
   crop_height: 64
-  enlarge: 1.15
   flip: false
   cache_mb: 512
 train:
   optimizer: muon
-  batch_size: 8
-  micro_batch_size: 8
+  batch_size: 4
+  micro_batch_size: 4
   steps_per_epoch: 10
   ema_decay: 0.98
   max_grad_norm: 50

@@ -56,7 +56,7 @@ class Keyframes(FootageTask, Compute):
     method: Literal["auto", "strokes", "correction"] = "auto"
     """Move the painted strokes, or keep the clip's detail and learn a correction."""
     steps: Count | None = None
-    """Training steps. [default: 300 for strokes, 500 for a correction]"""
+    """Training steps. [default: 200 for strokes, 500 for a correction]"""
     time_limit: Duration | None = None
     """Train for this time instead, such as 90s, 5m."""
     keep: Keep = ()

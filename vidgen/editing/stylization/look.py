@@ -18,7 +18,7 @@ from vidgen.media.imaging.conditions import resize_image
 if TYPE_CHECKING:
     from vidgen.training.recipes import Recipe
 
-NUM_STEPS = 300
+NUM_STEPS = 200
 _CONFIGURATION, _STEPS_OF_RECIPE = "pix2pix/keyframes", 800
 _MOST_PIXELS = 960 * 540
 """The network works on frames of at most this many pixels; strokes are carried at full size."""

@@ -150,6 +150,13 @@ def test_a_wide_sign_glows_as_a_whole(monkeypatch):
     assert np.ptp(sign.mean((1, 2))) > max(25, 3 * sign.std((1, 2)).max())
 
 
+def test_a_large_white_lamp_in_the_dark_is_no_daylight(monkeypatch):
+    recognizing(monkeypatch, details={"lights": np.s_[10:12, 6:8]})
+    photo = street(0)
+    photo[101:119, 61:79] = 255
+    assert find_regions(photo)[110, 70] == RegionKind.LAMPS
+
+
 def test_stars_twinkle_in_their_places(monkeypatch):
     recognizing(monkeypatch, sky=np.s_[:12], details={"stars": np.s_[:12]})
     photo = np.full((*SIZE, 3), 20, np.uint8)

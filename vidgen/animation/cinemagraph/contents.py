@@ -184,7 +184,7 @@ class PhotoContents:
         """What shines at and among the lights that the head is sure of. If a user names them, any glint counts, even by day."""
         if is_named:
             rough = sure | (self.probability("plant", "cloth", *head.LEVEL_CLASSES) < LIKELY)
-        elif sure.any() and not is_daylight(self.photo[sure]):
+        elif sure.any() and not is_daylight(self.photo, sure):
             rough = self.detail("lights") > _AMONG_LAMPS
         else:
             return np.zeros(self.size, bool)

@@ -70,10 +70,10 @@ def highlights(photo: np.ndarray, width_extents: float = _LAMP_EXTENTS) -> np.nd
     return cv2.multiply(photo, cv2.merge([share] * 3), scale=1 / 255)
 
 
-def is_daylight(colors: np.ndarray) -> bool:
-    """Whether pixels, uint8 [N,3], are mostly bright and pale. Around lamps, it is dark, or their light has a color."""
-    _, saturation, value = np.median(cv2.cvtColor(colors[None], cv2.COLOR_RGB2HSV)[0], axis=0)
-    return bool(value > _DAY_LEVELS and saturation < 255 * _DAY_SATURATION)
+def is_daylight(photo: np.ndarray, lit: np.ndarray) -> bool:
+    """Whether a photo is mostly bright, and pale where it seems lit. Around lamps, it is dark, or their light has a color."""
+    _, saturation, value = cv2.split(cv2.cvtColor(photo, cv2.COLOR_RGB2HSV))
+    return bool(np.median(value) > _DAY_LEVELS and np.median(saturation[lit]) < 255 * _DAY_SATURATION)
 
 
 def lamps_in(photo: np.ndarray, rough: np.ndarray) -> np.ndarray:

@@ -49,7 +49,9 @@ class Twinkle:
         softened = smoothed(mask, _HALO_EXTENTS)[..., None]
         wide = cv2.subtract(highlights(photo, SIGN_EXTENTS), cores) * softened
         cells = SIGN_EXTENTS * extent(grid)
-        glows = {period: strength * amplitude * random_amplitudes(grid, cells, random) for period, amplitude in _GLOWS.items()}
+        glows: dict[float, np.ndarray] = {
+            period: strength * amplitude * random_amplitudes(grid, cells, random) for period, amplitude in _GLOWS.items()
+        }
         response = _response(photo)
         self._lights = [
             (

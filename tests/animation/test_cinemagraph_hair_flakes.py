@@ -44,12 +44,20 @@ def test_waves_grow_toward_the_tips_while_face_wall_and_camera_stay(monkeypatch)
     assert loop_gap(list(frames.astype(np.uint8))) < 2
 
 
+def test_plain_skin_beside_the_hair_does_not_give_way(monkeypatch):
+    photo, _ = portrait(monkeypatch)
+    chest = box((90, 160), (102, 138))
+    photo[chest] = np.nonzero(chest)[1][:, None] * (0, 2, 2) - (0, 100, 100)
+    assert (steered(photo)[0] == photo)[:, chest].all()
+
+
 def test_the_waves_travel_down_the_hair(monkeypatch):
     frames, _ = steered(portrait(monkeypatch)[0])
     upper, lower = (np.fft.fft(left_edge(frames, row))[1] for row in (100, 120))
     assert 0 < np.angle(upper / lower) < 2.5
 
 
+@pytest.mark.long
 def test_short_hair_only_moves_if_it_is_named_or_clicked(monkeypatch):
     photo, hair = portrait(monkeypatch, end=50)
     assert not find_regions(photo).any()
@@ -57,6 +65,7 @@ def test_short_hair_only_moves_if_it_is_named_or_clicked(monkeypatch):
         assert ((steered(photo, pointers=[pointer])[1].regions == RegionKind.HAIR) == hair).mean() > 0.98
 
 
+@pytest.mark.long
 def test_hair_is_painted_stilled_and_given_its_wind(monkeypatch):
     photo, hair = portrait(monkeypatch)
     frames, _ = steered(photo)

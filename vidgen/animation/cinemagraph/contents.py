@@ -16,7 +16,7 @@ from vidgen.animation.cinemagraph.detection import refined
 from vidgen.animation.cinemagraph.fireworks import fireworks_in
 from vidgen.animation.cinemagraph.flakes import flakes_in
 from vidgen.animation.cinemagraph.grids import convex_hull, extent, sampled
-from vidgen.animation.cinemagraph.hair import hair_in, is_loose
+from vidgen.animation.cinemagraph.hair import People, hair_in, is_loose
 from vidgen.animation.cinemagraph.head import CERTAIN, LIKELY, SUSPECTED
 from vidgen.animation.cinemagraph.lights import blaze_in, bolts_in, is_daylight, is_like_a_candle, lamps_in, small_flame_in
 from vidgen.animation.cinemagraph.loose_things import LooseThings
@@ -157,7 +157,7 @@ class PhotoContents:
             boats[thing | sails] = number
         add_bodies(regions, boats, [RegionKind.FLOATING] * len(self.solids.floating))
         regions[self.outline_of(RegionKind.LAMPS, regions)] = RegionKind.LAMPS
-        if (hair := self.outline_of(RegionKind.HAIR, regions)).any() and is_loose(hair, self.faces):
+        if (hair := self.outline_of(RegionKind.HAIR, regions)).any() and is_loose(hair, self.people.faces):
             regions[hair] = RegionKind.HAIR
         regions[self.outline_of(RegionKind.FLAKES, regions)] = RegionKind.FLAKES
         return regions
@@ -197,9 +197,9 @@ class PhotoContents:
         return (self.detail(name) > LIKELY) & ((self._detail_of_patches(name) > CERTAIN).mean() > min_area)
 
     @cached_property
-    def faces(self) -> np.ndarray:
-        """Faces, with their ears and necks."""
-        return self.detail("face") > LIKELY
+    def people(self) -> People:
+        """Their faces, with ears and necks, and their bodies."""
+        return People(self.detail("face") > LIKELY, self.probability("being") * (1 - self.detail("hair")) > LIKELY)
 
     @cached_property
     def kind_of_sky(self) -> RegionKind:

@@ -1,8 +1,10 @@
 """Hair in the wind: waves run from the crown to the tips, and grow on their way.
 
-The hair bends the frame around it only where that is plain. It comes to rest toward a face, and toward every edge in the clothes or
+The hair bends the frame around it only where that is plain. It comes to rest toward the face, the body, and every edge in
 the background, so these keep their shape. A cut-out would tear them wherever its outline errs.
 """
+
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -41,6 +43,13 @@ _MIN_FACE_CELLS, _MIN_PIXELS = 50, 0.5
 _MAX_STRENGTH = 2.5
 
 
+class People(NamedTuple):
+    """Masks, bool [H,W], of faces, and of all that is surely a person and not hair."""
+
+    faces: np.ndarray
+    bodies: np.ndarray
+
+
 def hair_in(photo: np.ndarray, hair: np.ndarray, face: np.ndarray, being: np.ndarray) -> np.ndarray:
     """The outline of all hair, bool [H,W], from the probabilities [h,w] of hair, of a face, and of any part of a person."""
     rest = (1 - hair - face).clip(0)
@@ -75,12 +84,14 @@ def _heads(hair: np.ndarray, faces: np.ndarray) -> tuple[np.ndarray, np.ndarray,
     return inside, (places - nearest_filled(places, is_crown)) / widths[..., None], widths / extent(grid)
 
 
-def _freedom(photo: np.ndarray, hair: np.ndarray, faces: np.ndarray, head_extents: float) -> np.ndarray:
-    """How freely each cell may move, 0..1, from the hair and the faces on a grid."""
+def _freedom(photo: np.ndarray, hair: np.ndarray, people: People, head_extents: float) -> np.ndarray:
+    """How freely each cell may move, 0..1, from the hair on a grid."""
     grid = hair.shape[0], hair.shape[1]
     outside_extents = distance_to(hair) / extent(grid)
     is_edge = cv2.morphologyEx(resize_mask(photo, grid), cv2.MORPH_GRADIENT, np.ones((2, 2), np.uint8)).max(2) > _EDGE_LEVELS
     is_fixed = (is_edge & (outside_extents > _WISP_EXTENTS)) | (outside_extents > _REACH_EXTENTS)
+    is_fixed |= touched_cells(people.bodies, grid) & ~hair
+    faces = touched_cells(people.faces, grid)
     from_fixed, from_faces = ((distance_to(mask) - 1) / (head_extents * extent(grid)) for mask in (is_fixed, faces))
     return smoothstep(from_fixed / _EDGE_REST_HEADS) * smoothstep(from_faces / _FACE_REST_HEADS)
 
@@ -88,8 +99,8 @@ def _freedom(photo: np.ndarray, hair: np.ndarray, faces: np.ndarray, head_extent
 class Hair:
     """All hair of a mask, which is displaced across the way from its crown."""
 
-    def __init__(self, photo: np.ndarray, mask: np.ndarray, faces: np.ndarray, wind: Wind, strength: float) -> None:
-        inside, ways, widths = _heads(mask, faces)
+    def __init__(self, photo: np.ndarray, mask: np.ndarray, people: People, wind: Wind, strength: float) -> None:
+        inside, ways, widths = _heads(mask, people.faces)
         grid = inside.shape[0], inside.shape[1]
         widths = widths.clip(max=_MAX_HEAD_EXTENTS)
         head_extents = float(np.median(widths[inside]))
@@ -97,7 +108,7 @@ class Hair:
         growth = ((lengths - _SCALP_HEADS) / (_FREE_HEADS - _SCALP_HEADS)).clip(0, 1) ** _STIFFNESS
         pixels = min(strength, _MAX_STRENGTH) * growth * widths * extent(mask.shape)
         across = ways[..., ::-1] * (wind.direction, -wind.direction) / (lengths[..., None] + 1e-6)
-        freedom = _freedom(photo, inside, touched_cells(faces, grid), head_extents)
+        freedom = _freedom(photo, inside, people, head_extents)
         swings = smoothed(across * pixels[..., None], _PARTING_EXTENTS) * freedom[..., None]
         waves: dict[float, np.ndarray] = {}
         for period, (amplitude, length) in _WAVES.items():

@@ -13,6 +13,7 @@ from vidgen.animation.cinemagraph.camera_paths import CameraMove
 from vidgen.animation.cinemagraph.corridor import DriveMove
 from vidgen.animation.cinemagraph.fireworks import from_bursts
 from vidgen.animation.cinemagraph.grids import coordinates, extent, gradient, grid_size, smoothed
+from vidgen.animation.cinemagraph.hair import People
 from vidgen.animation.cinemagraph.journeys import Journey
 from vidgen.animation.cinemagraph.regions import KINDS, SKIES, RegionKind, resize_regions
 from vidgen.animation.cinemagraph.strokes import along_strokes
@@ -96,7 +97,7 @@ class PhotoMotion:
         wind: 1 if it blows to the right, -1 to the left.
         camera: None if it stands.
         frozen: what keeps the pixels of the photo whatever passes over it, bool [H,W]; or None.
-        faces: beside which hair comes to rest, bool [H,W]; or None.
+        people: toward whom their hair comes to rest; or None.
         factors: on the strength, for each kind.
         journeys: the solid things that travel, from far to near.
         notes: sentences about requests that could not be followed as they were given.
@@ -109,7 +110,7 @@ class PhotoMotion:
     wind: int = 1
     camera: CameraMove | DriveMove | None = None
     frozen: np.ndarray | None = None
-    faces: np.ndarray | None = None
+    people: People | None = None
     factors: tuple[float, ...] = (1.0,) * len(RegionKind)
     journeys: Sequence[Journey] = ()
     notes: Sequence[str] = ()

@@ -17,7 +17,7 @@ from vidgen.animation.cinemagraph.flames import Flames, Flicker
 from vidgen.animation.cinemagraph.fluids import fluid_layers
 from vidgen.animation.cinemagraph.foliage import Foliage
 from vidgen.animation.cinemagraph.grids import extent
-from vidgen.animation.cinemagraph.hair import Hair
+from vidgen.animation.cinemagraph.hair import Hair, People
 from vidgen.animation.cinemagraph.journeys import Traveler, plate_without
 from vidgen.animation.cinemagraph.motion import PhotoMotion
 from vidgen.animation.cinemagraph.parallax import Parallax
@@ -141,8 +141,8 @@ def _without_flakes(photo: np.ndarray, motion: PhotoMotion, wind: Wind) -> tuple
 
 def _hair(photo: np.ndarray, motion: PhotoMotion, wind: Wind) -> Iterator[_Layer]:
     if (mask := motion.regions == RegionKind.HAIR).any():
-        faces = np.zeros_like(mask) if motion.faces is None else motion.faces
-        yield Hair(photo, mask, faces, wind, motion.strength_of(RegionKind.HAIR))
+        people = motion.people or People(np.zeros_like(mask), np.zeros_like(mask))
+        yield Hair(photo, mask, people, wind, motion.strength_of(RegionKind.HAIR))
 
 
 def _taken_apart(

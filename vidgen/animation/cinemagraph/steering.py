@@ -17,6 +17,7 @@ from vidgen.animation.cinemagraph.contents import PhotoContents
 from vidgen.animation.cinemagraph.corridor import DriveMove
 from vidgen.animation.cinemagraph.depth_maps import read_disparity
 from vidgen.animation.cinemagraph.grids import extent
+from vidgen.animation.cinemagraph.hair import People
 from vidgen.animation.cinemagraph.head import CERTAIN, LEVEL_CLASSES, LIKELY, RIGID_CLASSES
 from vidgen.animation.cinemagraph.motion import FLUIDS, Arrow, PhotoMotion, check_arrows, check_speed, estimate_motion
 from vidgen.animation.cinemagraph.pointing import ADDED_MOVEMENTS, Pointer, check_pointers, pointed, suggested_pointer
@@ -176,7 +177,7 @@ def steered_motion(
         arrows = [Arrow(*arrow) for arrow in steering.arrows]
         motion = _with_arrows(photo, read_arrows(arrows, scale, speed, regions, contents, frozen), speed)
 
-    motion = replace(motion, frozen=frozen, faces=_faces(contents) if (motion.regions == RegionKind.HAIR).any() else None)
+    motion = replace(motion, frozen=frozen, people=_people(contents) if (motion.regions == RegionKind.HAIR).any() else None)
     camera: CameraMove | DriveMove | None = None
     if steering.camera == "drive":
         camera = drive_into(contents, photo.name)
@@ -199,10 +200,10 @@ def steered_motion(
     return _with_strengths(motion, steering.strengths)
 
 
-def _faces(contents: PhotoContents) -> np.ndarray | None:
+def _people(contents: PhotoContents) -> People | None:
     """Painted hair also waves without DINOv2."""
     try:
-        return contents.faces
+        return contents.people
     except OfflineError:
         return None
 

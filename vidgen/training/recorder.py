@@ -286,7 +286,9 @@ def sample_batches(clips: Clips, num_frames: int, num_past_frames: int) -> list[
     """What samples show: the start of the first sequence, or a few stills of one size from all over the data."""
     count = min(num_frames, _NUM_COLUMNS, len(clips.sequences)) if clips.settings.pairs == "stills" else 1
     indices = np.linspace(0, len(clips.sequences) - 1, count).astype(int).tolist()
-    batches = [clips.excerpt(index, 0, num_frames + num_past_frames, num_past_frames, with_flow=False) for index in indices]
+    has_past = all(clips.sequences[index].num_frames > num_past_frames for index in indices)
+    num_primers = num_past_frames if has_past else 0  # they would leave no frame to draw
+    batches = [clips.excerpt(index, 0, num_frames + num_primers, num_primers, with_flow=False) for index in indices]
     if clips.settings.paired_video is not None:
         batches = [_middle(batch, clips.settings.upscale) for batch in batches]
     return [batch for batch in batches if batch.target.shape == batches[0].target.shape]

@@ -15,6 +15,7 @@ from vidgen.models.runtime import Runtime
 from vidgen.training.data.sequences import find_sequences, find_table
 from vidgen.training.data.settings import DataSettings
 from vidgen.training.data.streams import Streams
+from vidgen.training.recorder import sample_batches
 from vidgen.types import Stage
 
 STAGE = Stage("frames", 10, 0.1, 0.1, clip_frames=8)
@@ -41,6 +42,11 @@ def _streams(root, seed=0, **changes):
     sequences = find_sequences(settings)
     options = {"seed": seed, "size_multiple": 32, "flow": create_engine("dis"), "runtime": Runtime.choose("cpu")}
     return Streams(settings, sequences, find_table(settings, sequences), **options)
+
+
+def test_a_sample_has_a_frame_to_draw_if_the_data_begin_with_a_still(root):
+    (batch,) = sample_batches(_streams(root), num_frames=4, num_past_frames=1)
+    assert batch.window_target.shape[1] == 1
 
 
 def _batch(streams, step=0, stage=STAGE, indices=range(8)):

@@ -36,13 +36,13 @@ def check_version(document: Mapping[str, Any], known: int, where: str) -> None:
         raise InputError(f"{where}: schema_version: got {str(version)[:40]!r}, but this version reads {known}")
 
 
-def validated[Model: BaseModel](model: type[Model], document: Mapping[str, Any], complaint: str) -> Model:
-    """Check all values of a document; an error begins with the `complaint`."""
+def validated[Model: BaseModel](model: type[Model], document: Mapping[str, Any], complaint: str, whole: str = "") -> Model:
+    """Check all values of a document; an error begins with the `complaint`, and names a key or else the `whole`."""
     try:
         return model.model_validate(document)
     except ValidationError as error:
         first = error.errors(include_url=False)[0]
-        parts = complaint, ".".join(map(str, first["loc"]))[:200], first["msg"].removeprefix("Value error, ")
+        parts = complaint, ".".join(map(str, first["loc"]))[:200] or whole, first["msg"].removeprefix("Value error, ")
         raise InputError(": ".join(filter(None, parts))) from error
     except (OverflowError, RecursionError) as error:
         raise InputError(f"{complaint}: {error}") from error

@@ -773,7 +773,7 @@ def validate(document: Mapping[str, Any], where: str) -> Report:
         InputError: they are not a report; the message names the first key that is wrong.
     """
     check_version(document, SCHEMA_VERSION, where)
-    return validated(Report, document, f"{where}: not scores of vidgen evaluate")
+    return validated(Report, document, f"{where}: not scores of vidgen evaluate", "the whole")
 
 
 def json_schema() -> dict[str, Any]:

@@ -27,6 +27,7 @@ from flow.network import FlowNetwork
 from flow.pixels import normalize
 from flow.synthetic import KnownPair, Scenes, Texture
 from vidgen.errors import TrainingError, printable
+from vidgen.models.networks.layers import without_autocast
 from vidgen.models.runtime import Runtime
 from vidgen.models.translators.base import Networks, Translator
 from vidgen.models.weights.checkpoints import Progress, fill_optimizers, optimizer_tensors
@@ -206,7 +207,7 @@ class _Estimator(Translator[Any]):
 
     def losses(self, phase: Phase, step: Step, batch: Batch, output: Output, networks: Networks) -> Losses:
         first, second, flows = batch.condition.main[:, 0], batch.target[:, 0], output.extras["flows"]
-        with torch.autocast(first.device.type, enabled=False):
+        with without_autocast(first):
             if batch.flow is None or batch.confidence is None:
                 return unsupervised_loss(first, second, *flows, smoothness_weight=self.config.smoothness_weight)
             return {"endpoint": multilevel_loss(flows, batch.flow[:, 0], batch.confidence[:, 0].bool())}

@@ -80,7 +80,7 @@ class Shimmer:
             delays = _SHIMMER_DELAY_WAVES * random_amplitudes(grid, max(1, length * extent(grid)), random).real
             gains[period] = strength * amplitude * traveling(along / length + delays)
         self._gain = Oscillation(gains, num_frames)
-        share = (distance_to(~mask) / (_SHIMMER_RIM_EXTENTS * extent(mask.shape))).clip(max=1)[..., None]
+        share = _within_rim(mask, _SHIMMER_RIM_EXTENTS)
         self._light = (share * (photo - np.percentile(photo[mask], _DARK_PERCENTILE, axis=0)).clip(0)).astype(np.float32)
 
     def draw(self, frame: np.ndarray, time: float) -> None:
@@ -98,13 +98,18 @@ class Bursts:
         gains = _twinkles(grid, _GLITTER_SHARE * strength, random)
         gains[_BURST_PERIOD_FRAMES] = _BURST_GAIN * strength * traveling(distances / _BURST_EXTENTS + delays)
         self._gain = Oscillation(gains, num_frames)
-        self._share = _response(photo) * (distance_to(~mask) / (_BURST_RIM_EXTENTS * extent(mask.shape))).clip(max=1)[..., None]
+        self._share = _response(photo) * _within_rim(mask, _BURST_RIM_EXTENTS)
         self._sky = interpolated(photo, ~mask).astype(np.uint8)
 
     def draw(self, frame: np.ndarray, time: float) -> None:
         """Brighten or dim each spark."""
         gain = self._share * _gain_at(self._gain, time, frame).clip(max=_MAX_BURST_GAIN)
         cv2.add(frame, cv2.subtract(frame, self._sky) * gain, frame, dtype=cv2.CV_8U)
+
+
+def _within_rim(mask: np.ndarray, rim_extents: float) -> np.ndarray:
+    """A share [H,W,1] that rises from 0 outside a mask to 1 inside its rim."""
+    return (distance_to(~mask) / (rim_extents * extent(mask.shape))).clip(max=1)[..., None]
 
 
 def _response(photo: np.ndarray) -> np.ndarray:

@@ -194,7 +194,8 @@ class PhotoContents:
         """Where the head sees a detail; nowhere, unless it is certain of some share of the photo."""
         if is_named:
             return self.detail(name) > SUSPECTED
-        return (self.detail(name) > LIKELY) & ((self._detail_of_patches(name) > CERTAIN).mean() > min_area)
+        is_certain = (self._detail_of_patches(name) > CERTAIN).mean() > min_area
+        return self.detail(name) > LIKELY if is_certain else np.zeros(self.size, bool)
 
     @cached_property
     def people(self) -> People:

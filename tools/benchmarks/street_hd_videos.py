@@ -24,7 +24,7 @@ catalog, fast, foreground = (
 )
 FOCAL_LENGTH = catalog.FOCAL_LENGTH
 _SHADOW = 3
-"""Its place among the maps of a sprites."""
+"""Its place among the maps of `Sprites`."""
 _LAST_CITYSCAPES_ID = 34
 
 

@@ -28,6 +28,7 @@ data:
   frames: null
 train:
   optimizer: muon
+  init: any
   batch_size: 1
   micro_batch_size: 1
   sample_every_steps: 200

@@ -1,5 +1,5 @@
 # vidgen train configs/vid2vid/camvid_small.yaml --set data.root=data/camvid --time-limit 12m -o out/camvid
-# 70 real street frames at 256x192, starting from the included model any. Texture and objects come from losses on pretrained
+# 70 real street frames at 256x192, starting from the included any-large. Texture and objects come from losses on pretrained
 # features, motion from a past that must be used where the labels agree. camvid_small_published.yaml is the published recipe at the
 # same size.
 model:
@@ -39,7 +39,7 @@ data:
   width: 256
   height: 192
 train:
-  init: any
+  init: any-large
   steps_per_epoch: 1
   batch_size: 2
   micro_batch_size: 2

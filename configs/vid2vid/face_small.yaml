@@ -1,5 +1,5 @@
 # vidgen train configs/vid2vid/face_small.yaml --set data.root=data/face --time-limit 12m -o out/face
-# 70 real frames of a talking head at 192x192, starting from the included model any: 11 minutes on one core with AVX512-BF16.
+# 70 real frames of a talking head at 192x192, starting from the included any-large: 11 minutes on one core with AVX512-BF16.
 # A face changes shape, so nearly all of a frame may be newly generated (max_generated), and it is not mirrored.
 # face_small_published.yaml is the published recipe at the same size.
 extends: vid2vid/camvid_small

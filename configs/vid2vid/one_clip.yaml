@@ -42,7 +42,7 @@ data:
   enlarge: 1.25
   flip: false
 train:
-  init: any
+  init: any-large
   steps_per_epoch: 1
   batch_size: 2
   micro_batch_size: 2

@@ -365,11 +365,3 @@ def test_the_lean_flow_branch_learns_more_slowly_than_all_other_weights() -> Non
     assert set(phase.parameters()) == set(model.generator.parameters())
     slow = [part for part, rate in zip(phase.modules, phase.optimizer.module_scales, strict=True) if rate < 1]
     assert slow == [model.generator[0].flow_branch]
-
-
-def test_a_full_generator_starts_with_the_flow_of_a_lean_one() -> None:
-    shapes = (CompactSettings(width=0.25, num_levels=3, lean=lean) for lean in (True, False))
-    lean, full = (vid2vid.build(vid2vid.Config(num_labels=3, generator=shape).for_use()) for shape in shapes)
-    name = "generator.0.flow_branch.head.weight"
-    head = full.initial_weights(lean.state_dict())[name]
-    assert torch.equal(head, torch.cat([lean.state_dict()[name], full.state_dict()[name][2:]]))

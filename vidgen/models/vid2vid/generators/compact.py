@@ -12,7 +12,7 @@ the screen.
 """
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
@@ -115,14 +115,6 @@ class CompactModel(WindowModel):
         if self.settings.moving_noise and "noise_shift" not in carry.memory:  # noise that travels is drawn once for a clip
             carry = carry.remembering(noise_shift=torch.tensor(draw_noise_shift()))
         return super().rollout(batch, step, carry)
-
-    def initial_weights(self, given: Mapping[str, Tensor]) -> Mapping[str, Tensor]:
-        """Keep the flow of a lean model, whose head lacks the channels of mask and sharpening that follow it."""
-        weights = dict(given)
-        for name, own in self.state_dict().items():
-            if ".flow_branch.head." in name and name in given and len(given[name]) < len(own):
-                weights[name] = torch.cat([given[name].to(own), own[len(given[name]) :]])
-        return weights
 
     def generator_phase(self, stage: Stage) -> Phase:
         network, optimizer = self.generator[0], replace(self.generator_optimizer, betas=ADAM_BETAS)

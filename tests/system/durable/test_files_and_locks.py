@@ -432,7 +432,7 @@ from pathlib import Path
 import filelock  # has its own code for each system
 for name in ("fcntl", "resource", "pwd", "grp", "termios"):
     sys.modules[name] = None
-from flow import engines, files, synthetic, train
+from flow import engines, files, synthetic
 from vidgen.system import durable; from vidgen import errors
 from vidgen.system import threads
 from vidgen.media import frames, images, integrity, labels, paths, decoding

@@ -8,7 +8,9 @@ import numpy as np
 import pytest
 
 from tests.folder_layouts import STILLS, graded, noisy, poses
+from tests.media_clips import smooth_frames, write_clip
 from tests.paired_scenes import gray, panning
+from vidgen.media.frames import open_source
 from vidgen.media.sources import ArraySource
 from vidgen.training.data.held_out_pairs import hold_out
 from vidgen.training.data.sequences import Sequence, with_alignment
@@ -64,6 +66,13 @@ def test_a_misalignment_is_described_and_corrected(inputs, targets, report):
     assert len(pairs) >= 0.6 * len(inputs)
     is_resampled = "zoomed" in report or "rotated" in report
     assert min(cv2.PSNR(*each) for each in pairs) > (26 if is_resampled else 100)
+
+
+@pytest.mark.long
+def test_the_compression_of_a_small_smooth_clip_is_not_taken_for_a_zoom(tmp_path):
+    frames = smooth_frames(16)
+    files = write_clip(tmp_path / "clip.mkv", frames), write_clip(tmp_path / "dark.mkv", [frame // 3 for frame in frames])
+    assert reports([clip(*([frame.pixels for frame in open_source(file).read(10, 12)] for file in files))]) == []
 
 
 def test_a_shift_is_undone_in_a_larger_target_too():

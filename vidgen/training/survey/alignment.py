@@ -38,6 +38,8 @@ STRONG_FIT = 0.4
 """If no pair of a clip fits better, as between a matte and its footage, single frames say too little."""
 _CLEAR_GAIN = 0.05
 """By how much the fit must rise for a displacement to count."""
+_CHANCE_GAIN = 8.0
+"""Registration also fits noise, and so gains up to this, divided by the root of the number of pixels. It matters below 160x160."""
 _FINE_SIDE = 640
 LEAST_MOVE_PIXELS = 1.5
 """A filter that draws outlines may move edges by one pixel."""
@@ -245,7 +247,8 @@ def _displacement(given: np.ndarray, target: np.ndarray) -> tuple[Displacement |
         return None, plain_fit
     moved_back = found.undone(target)
     fit = float(np.vdot(own, edge_directions(moved_back, size)))
-    is_clear = fit >= plain_fit + _CLEAR_GAIN and signature(given) @ signature(moved_back) >= LEAST_SEARCHED_FIT
+    least_gain = max(_CLEAR_GAIN, _CHANCE_GAIN / np.sqrt(np.prod(size)))
+    is_clear = fit >= plain_fit + least_gain and signature(given) @ signature(moved_back) >= LEAST_SEARCHED_FIT
     return (found, fit) if is_clear else (None, plain_fit)
 
 

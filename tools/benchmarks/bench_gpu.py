@@ -3,18 +3,22 @@
     python tools/benchmarks/bench_gpu.py WORK --clip DATA/camvid --table camvid
 
 The clip is a folder with images/ and labels/. The published generator's perceptual loss gets a VGG-19 of random weights, which
-takes as long as the real one. The exit code is 1 if a result is farther than 40 dB from that of the CPU.
+takes as long as the real one. The exit code is 1 if a picture is farther than 40 dB from that of the CPU, or a score than 0.1 %.
 """
 
 import argparse
+import io
+import json
+import math
 import statistics
 import subprocess
 import sys
 import time
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, redirect_stdout
 from itertools import cycle, islice
 from pathlib import Path
+from typing import Any
 from unittest import mock
 
 import cv2
@@ -22,8 +26,9 @@ import numpy as np
 import torch
 
 import vidgen
+from vidgen.app import cli
 from vidgen.media.frames import open_source
-from vidgen.media.images import write_png
+from vidgen.media.images import read_image, write_png
 from vidgen.media.imaging.conditions import resize_labels
 from vidgen.media.labels import named
 from vidgen.models.networks.features import Vgg19Features
@@ -31,7 +36,8 @@ from vidgen.training.recorder import Recorder
 
 _SIZE = (512, 1024)
 _NUM_FRAMES, _NUM_COMPARED = 300, 6
-_LEAST_DECIBELS = 40
+_LEAST_DECIBELS, _SCORE_TOLERANCE = 40, 1e-3
+_DEVICES = ("cuda", "cpu")
 _NUM_WARMING_STEPS = 3
 _ONE_STAGE = "epochs: {}, decay_epochs: 0, grow_every_epochs: 1000"
 
@@ -106,12 +112,56 @@ def translation_row(model: str, options: argparse.Namespace) -> tuple[str, float
         ]
         for index, ids in enumerate(islice(cycle(forth + forth[-2:0:-1]), _NUM_FRAMES)):
             write_png(maps / f"{index:03d}.png", ids.astype(np.uint8))
-    on_gpu, on_cpu = (vidgen.load(model, device=device) for device in ("cuda", "cpu"))
+    on_gpu, on_cpu = (vidgen.load(model, device=device) for device in _DEVICES)
     firsts = [list(islice(each.translate(maps, table=named(options.table)), _NUM_COMPARED)) for each in (on_gpu, on_cpu)]
     started = time.monotonic()
     on_gpu.translate(maps, table=named(options.table)).save(options.work / f"{Path(model).stem}.mp4", overwrite=True)
     rate = _NUM_FRAMES / (time.monotonic() - started)
     return f"{rate:.0f} frames a second", _decibels(*firsts)
+
+
+def _timed(*arguments: object) -> tuple[float, str]:
+    """Run a command in this process. Returns its seconds and what it printed."""
+    started = time.monotonic()
+    with redirect_stdout(io.StringIO()) as printed:
+        if code := cli.main([*map(str, arguments)]):
+            sys.exit(code)
+    return time.monotonic() - started, printed.getvalue()
+
+
+def _times(seconds: Sequence[float]) -> str:
+    return "{:.1f} s, and {:.1f} s on the CPU".format(*seconds)
+
+
+def _scores(report: dict[str, Any]) -> dict[str, float]:
+    scores = {name: metric["value"] for name, metric in report["metrics"].items()}
+    return {name: value or 0.0 for name, value in (scores | {name: report[name] for name in ("steadiness", "consistency")}).items()}
+
+
+def command_rows(options: argparse.Namespace) -> Iterator[tuple[str, str, bool]]:
+    """Run the other commands on both devices. Yields a name, what was measured, and whether the results agree."""
+    images, labels = (min((options.clip / role).iterdir()) for role in ("images", "labels"))
+    photo, sketch, singan = min(images.iterdir()), options.work / "sketch.png", options.work / "singan"
+    write_png(sketch, 255 - cv2.Canny(read_image(photo), 100, 200))
+    sets = [f"data.root={images}", f"data.target={photo.name}", "model.max_size=64"]
+    vidgen.train(Path("singan/small"), singan, sets=sets, steps=60, device=_DEVICES[0], overwrite=True)
+    drawing = {
+        "translate street": ("translate", "street", labels, "--label-encoding", options.table, "--end", f"{_NUM_COMPARED}f"),
+        "translate flowers": ("translate", "flowers", sketch, "--class", "daisy"),
+        "animate --method singan": ("animate", photo, "--method", "singan", "--run", singan, "--num-frames", _NUM_COMPARED),
+        "flow --engine learned": ("flow", images, "--engine", "learned"),
+    }
+    for name, command in drawing.items():
+        files = [options.work / f"{name.split()[-1]}-{place}.mkv" for place in ("there", "here")]
+        seconds = [_timed(*command, "-y", "-o", file, "--device", device)[0] for file, device in zip(files, _DEVICES, strict=True)]
+        decibels = _decibels(*([frame.pixels for frame in open_source(file)] for file in files))
+        yield name, f"{_times(seconds)}; {decibels:.0f} dB against the CPU", decibels >= _LEAST_DECIBELS
+
+    command = ("evaluate", images, "--source", images, "--flow", "learned", "--no-cache", "--json")
+    runs = [_timed(*command, "--device", device) for device in _DEVICES]
+    there, here = (_scores(json.loads(printed)) for _, printed in runs)
+    differing = [name for name in here if not math.isclose(there[name], here[name], rel_tol=_SCORE_TOLERANCE)]
+    yield "evaluate", f"{_times([seconds for seconds, _ in runs])}; other scores: {', '.join(differing) or 'none'}", not differing
 
 
 def main() -> None:
@@ -135,6 +185,9 @@ def main() -> None:
         print(
             f"| `translate {Path(model).stem}` at 1024x512, file to file | {rate}; {decibels:.0f} dB against the CPU |", flush=True
         )
+    for name, result, is_same in command_rows(options):
+        agrees &= is_same
+        print(f"| `{name}` | {result} |", flush=True)
     sys.exit(not agrees)
 
 

@@ -23,7 +23,7 @@ model:
       final_rate_share: 0.05
       adversarial_from_epoch: 4
       adversarial_ramp_epochs: 12
-      learning_rate: 8.0e-4
+      learning_rate: 1.2e-3
       clip_frames: 24
       max_clip_frames: 24
       grow_every_epochs: 100000

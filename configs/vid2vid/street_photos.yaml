@@ -1,11 +1,11 @@
 # vidgen train configs/vid2vid/street_photos.yaml --set data.root=data/street-photos
 # Starting weights for labeled streets, from the data set that tools/building/street_photos.py makes. It learns from 200,000 crops of
-# 256x128, which takes about 20 CPU hours. The same command resumes, on a CPU or on a GPU.
+# 256x128, which takes about 20 CPU hours. --devices 2 shares them between two cores. The same command resumes, also on a GPU.
 model:
   kind: vid2vid
   num_input_frames: 2
   first_frame: zeros
-  generator: {kind: unet, looks: frame, flow_epochs: 100}
+  generator: {kind: unet, looks: frame, flow_epochs: 80}
   discriminators: {patch: false, num_temporal_scales: 0, base_channels: 32}
   losses:
     perceptual_weight: 4
@@ -17,8 +17,8 @@ model:
     flow_weight: 1
   schedules:
     # A step makes an update for each frame of its clips.
-    - epochs: 1000
-      decay_epochs: 1100
+    - epochs: 500
+      decay_epochs: 550
       warmup_epochs: 2
       final_rate_share: 0.05
       adversarial_from_epoch: 4
@@ -39,11 +39,11 @@ data:
   crop_height: 128
   enlarge: 1.75
 train:
-  batch_size: 4
+  batch_size: 8
   micro_batch_size: 4
   optimizer: muon
   muon_momentum: 0.8
   steps_per_epoch: 1
-  ema_decay: 0.998
+  ema_decay: 0.997
   sample_every_steps: 100
-  checkpoint_every_steps: 10
+  checkpoint_every_steps: 5

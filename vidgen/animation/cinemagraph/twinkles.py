@@ -126,5 +126,6 @@ def _twinkles(grid: tuple[int, int], strength: float, random: np.random.Generato
 
 
 def _gain_at(gain: Oscillation, time: float, frame: np.ndarray) -> np.ndarray:
-    """The gain of each pixel, float32 [H,W,1]. No light gets darker than its surroundings."""
-    return resize_mask(gain.at(time).clip(-1), (frame.shape[0], frame.shape[1]))[..., None]
+    """The gain of each pixel, float32 [H,W,3]. No light gets darker than its surroundings."""
+    gains = resize_mask(gain.at(time).clip(-1), (frame.shape[0], frame.shape[1]))
+    return cv2.cvtColor(gains, cv2.COLOR_GRAY2RGB)  # NumPy takes three times as long to broadcast it over the channels

@@ -389,6 +389,16 @@ def test_moored_boats_that_the_photo_cuts_off_rock_each_by_itself_but_benches_do
     assert sorted(body.middle.real for body in bodies) == pytest.approx([65, 115, 165][:num_boats], abs=6)
 
 
+@pytest.mark.parametrize(("between", "num_boats"), [(0.35, 1), (0.0, 2)])
+def test_a_doubtful_patch_does_not_divide_a_hull_but_a_clear_gap_does(monkeypatch, between, num_boats):
+    recognizing(monkeypatch, sky=np.s_[:7], lake=np.s_[7:], thing=np.s_[9:12, 4:19])
+    outlining_red(monkeypatch)
+    gap = head.recognize(PHOTO).probabilities[9:12, 11]
+    gap[:, head.CLASSES.index("thing")], gap[:, head.CLASSES.index("still")] = between, 1 - between
+    photo = with_red(box((90, 120), (40, 190)))
+    assert len(list(PhotoContents(photo).solids._on_water())) == num_boats
+
+
 def test_a_loop_is_not_saved_without_the_transparency_of_its_photo_unless_that_is_chosen(monkeypatch, tmp_path):
     cutout = np.dstack([boat_on(monkeypatch, "lake"), np.where(ROWS < 10, 0, 255).astype(np.uint8)])
     with pytest.raises(InputError, match="would lose its transparency"):

@@ -142,7 +142,9 @@ class Solids:
 
     def _on_water(self) -> Iterator[Component]:
         """Yield the rough area of each thing that has water below it. Boats that overlap rock as one."""
-        with_sails = self._thing + self._probability("cloth") > LIKELY
+        probability = self._thing + self._probability("cloth")
+        # A dip within a patch, such as a gangway, does not divide a thing.
+        with_sails = (probability > LIKELY) | (closed(probability > LIKELY, self._patch_pixels) & (probability > SUSPECTED))
         for part in components(with_sails, round(_MIN_FLOATING_AREA * self._thing.size)):
             rough = part.in_frame(self._size)
             spans_photo = part.mask.shape[1] == self._size[1]  # a quay, or a row of boats

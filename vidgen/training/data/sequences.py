@@ -387,7 +387,7 @@ def _check_ratio(given: FrameSource, target: FrameSource, wanted: int) -> None:
         raise InputError(f"{sizes}; that is a ratio of {found}, but all pairs must have that of data.upscale, which is {wanted}")
     hint = rotation_hint([*given.paths[:1], *target.paths[:1]], given.size, target.size)
     if upscale_between(target.size, given.size):
-        hint = "the input is the larger one; are they swapped?"
+        hint = "export both at one size, or swap them to learn enlarging"
     down, across = np.divide(target.size, given.size)
     ratio = f"{across:.4g}" if down == across else f"{across:.4g} in width and {down:.4g} in height"
     allowed = f"{ONE_SIZE}, or a target that is exactly 2, 3 or {MAX_UPSCALE} times as wide and as high"

@@ -58,6 +58,15 @@ def test_a_frame_blends_what_is_drawn_with_the_warped_past_and_the_first_has_non
     torch.testing.assert_close(output.frames, torch.lerp(output.warped, output.raw, output.mask))
 
 
+def test_a_new_object_is_drawn_whole_however_much_the_network_wants_to_keep():
+    model, labels = build(_config()), _labels(2)
+    labels[:, 1, 4:12, 44:56] = 2
+    model.network.unet.write.pixels.bias.data[-4:] = 20
+    mask = _frames(model, labels).mask[0, 1, 0]
+    assert mask[4:12, 45:55].eq(1).all()
+    assert mask[26:30, 36:56].max() < 0.15
+
+
 def test_only_the_foreground_classes_come_from_the_foreground():
     torch.manual_seed(0)
     with_foreground = _frames(build(_config()), _labels(1)).frames

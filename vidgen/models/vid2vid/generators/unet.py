@@ -18,11 +18,11 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from flow.warp import in_frame
-from vidgen.models.networks.compact_layers import averaged, without_grid
+from vidgen.models.networks.compact_layers import averaged, enlarged, without_grid
 from vidgen.models.networks.tiled_noise import NOISE_SIDE, tiled_noise
 from vidgen.models.networks.warps import warp_bicubic, warp_nearest
 from vidgen.models.translators.base import Networks
-from vidgen.models.vid2vid.blocks.looks import class_shares, looks_of, mean_look
+from vidgen.models.vid2vid.blocks.looks import CELL, class_shares, looks_of, mean_look
 from vidgen.models.vid2vid.blocks.outline_flow import included_weights
 from vidgen.models.vid2vid.explanation import explain_frame
 from vidgen.models.vid2vid.generators.unet_network import NOISE_CHANNELS, UnetGenerator
@@ -43,15 +43,15 @@ _FLOW_RATE, _FLOW_FRAMES = 2e-3, 8
 _LARGEST_SIZE = (512, 1024)
 _NOISE_STEP = (23, 37)
 """Each frame gets other noise, so that no texture sticks to the screen."""
-_LEAST_MASK = 0.08
+_LEAST_MASK = 0.12
 """With less, the drawn frame would stop being a picture, and become a correction of the past."""
-_CHANGED_LOGIT = 3.0
-"""The mask starts by redrawing where the labels disagree along the flow."""
+_LARGEST_LOGIT, _LOGIT_EXCESS_SHARE = 3.0, 0.02
+"""Beyond it, the mask would get no gradient. Such a logit counts as a small excess of the colors."""
 _LOOK_DROPOUT = 0.2
 _REAL_PAST_SHARE = 0.04
 """Of the training frames; they teach to go on from a real first frame."""
-_FLOW_GAIN_ERROR, _FLOW_PIXEL_ERROR = 0.2, 1.5
-"""The largest ones. Most frames get far smaller errors in pixels."""
+_FLOW_GAINS, _FLOW_PIXEL_ERROR = (0.3, 1.2), 3.0
+"""Outlines show only a part of the motion. Most frames get far smaller errors in pixels."""
 
 
 class UnetModel(Vid2Vid):
@@ -111,15 +111,20 @@ class UnetModel(Vid2Vid):
         past = torch.cat([known * warped, evidence], dim=1)
         layers = network(labels, looks, past, place, noise, enhances=self._shrink(labels) > 1)
         is_foreground = self.is_foreground[labels + 1][:, None]
-        drawn = layers.background + averaged(is_foreground.float()) * layers.foreground
-        drawn, keeping = (
-            without_grid(torch.cat([drawn, layers.mask - _CHANGED_LOGIT * changed], dim=1)).float().split([3, 1], dim=1)
-        )
-        mask = 1 - known * (1 - _LEAST_MASK) * torch.sigmoid(keeping)
-
+        drawn = without_grid(layers.background + averaged(is_foreground.float()) * layers.foreground).float()
         image = drawn.clamp(-1, 1)
+
+        # The past is of no use where it shows another class. The mask is learned in cells, or it would draw grain.
+        logit = F.avg_pool2d(layers.mask, CELL)
+        is_usable = known * (1 - 2 * averaged(changed)).clamp(min=0)
+        mask = 1 - is_usable * (1 - _LEAST_MASK) * enlarged(torch.sigmoid(logit), CELL)
+
         extras = {"is_foreground": is_foreground}
-        extras |= {} if training is None else {"excess": (drawn - image).abs(), "evidence": evidence, "looks": looks}
+        if training is not None:
+            excess = (drawn - image).abs().mean((1, 2, 3)) + _LOGIT_EXCESS_SHARE * F.relu(logit.abs() - _LARGEST_LOGIT).mean(
+                (1, 2, 3)
+            )
+            extras |= {"excess": excess, "evidence": evidence, "looks": looks}
         return Drawing(image, flow, mask, warped, memory={"looks": looks}, extras=extras)
 
     def _shrink(self, frames: Tensor) -> int:
@@ -223,5 +228,6 @@ def _taught(inputs: FrameInputs) -> tuple[Tensor, Tensor]:
     assert batch.flow is not None
     gain, amount, chance = torch.rand(3, len(previous), 1, 1, 1, device=previous.device)
     wobble = F.interpolate(torch.randn(len(previous), 2, 4, 8, device=previous.device), previous.shape[2:], mode="bilinear")
-    flow = batch.flow[:, time] * (1 + _FLOW_GAIN_ERROR * (2 * gain - 1)) + _FLOW_PIXEL_ERROR * amount**4 * wobble
+    least, most = _FLOW_GAINS
+    flow = batch.flow[:, time] * (least + (most - least) * gain) + _FLOW_PIXEL_ERROR * amount**4 * wobble
     return flow, previous.where(chance > _REAL_PAST_SHARE, batch.target[:, max(0, time - 1)])

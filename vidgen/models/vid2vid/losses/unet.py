@@ -8,6 +8,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from vidgen.models.networks.compact_layers import averaged
 from vidgen.models.networks.layers import beside
 from vidgen.models.networks.warps import warp_bicubic
 from vidgen.models.translators.base import Networks
@@ -27,6 +28,8 @@ _COMMON_SHARE = 0.15
 """A class that covers this share of the frames counts once. Rarer ones count more, by the root."""
 _LOOK_WEIGHT, _RANGE_WEIGHT = 4.0, 8.0
 _ERROR_GAIN, _LARGEST_ERROR = 6.0, 3.0
+_NOISE = 0.03
+"""The temporal discriminator sees no smaller error. Otherwise, the generator would imitate the noise of cameras and codecs."""
 _TRUST_DECAY = 12.0
 _FREE_CHANGE = 0.5
 """A generated frame may change by this share of what the real one does, without a loss."""
@@ -131,6 +134,7 @@ class Comparison:
         return self._known * (self._frame - output.warped[:, 0]), self._known * real
 
     def _motion(self, frame: Tensor, error: Tensor) -> Tensor:
+        error = F.softshrink(averaged(error), _NOISE)
         return beside(frame, (_ERROR_GAIN * error).clamp(-_LARGEST_ERROR, _LARGEST_ERROR), self._known, self._speed)
 
     def _needless_change(self) -> Tensor:

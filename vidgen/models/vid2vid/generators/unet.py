@@ -106,17 +106,17 @@ class UnetModel(Vid2Vid):
         speed = torch.log1p(flow.abs().sum(1, keepdim=True) / self._shrink(labels)) / 2
         evidence = torch.cat([known, known * changed, known * speed], dim=1)
 
-        # Draw what it lacks.
+        # Draw what it lacks. Where the past shows another class, it is hidden, or the U-Net would copy a ghost.
+        is_usable = known * (1 - 2 * averaged(changed)).clamp(min=0)
         looks, noise = self._looks(inputs), partial(self._noise, inputs)
-        past = torch.cat([known * warped, evidence], dim=1)
+        past = torch.cat([is_usable * warped, evidence], dim=1)
         layers = network(labels, looks, past, place, noise, enhances=self._shrink(labels) > 1)
         is_foreground = self.is_foreground[labels + 1][:, None]
         drawn = without_grid(layers.background + averaged(is_foreground.float()) * layers.foreground).float()
         image = drawn.clamp(-1, 1)
 
-        # The past is of no use where it shows another class. The mask is learned in cells, or it would draw grain.
+        # The mask is learned in cells, or it would draw grain.
         logit = F.avg_pool2d(layers.mask, CELL)
-        is_usable = known * (1 - 2 * averaged(changed)).clamp(min=0)
         mask = 1 - is_usable * (1 - _LEAST_MASK) * enlarged(torch.sigmoid(logit), CELL)
 
         extras = {"is_foreground": is_foreground}

@@ -1,31 +1,36 @@
 """The vid2vid that users train on a labeled clip, on later frames of that clip, beside a per-frame generator and without its parts.
 
-    python tools/benchmarks/bench_own_clip.py WORK --data DATA --before CHECKOUT
+    python tools/benchmarks/bench_own_clip.py WORK --data DATA --before CHECKOUT --unet RUN
 
 WORK keeps clips, runs and scores, so the same command resumes. Each training takes about ten minutes on one thread, times --length,
-and there are four for each clip. Nothing is pasted from stored footage. The cockatoo is set aside: do not tune on it.
-WORK also gets a sheet for each clip, with three consecutive frames of each row.
+and there are up to eight for each clip. Nothing is pasted from stored footage. The cockatoo is set aside: do not tune on it.
+WORK also gets a sheet for each clip, with three consecutive frames of each row. The warping error follows the flow of the real
+frames. A blur lowers it, so compare it only between rows of the same sharpness, which is the mean absolute Laplacian.
 """
 
 import argparse
 import json
+import math
 import os
 import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import nullcontext
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from pathlib import Path
 from typing import Any
 
+import cv2
 import numpy as np
 import torch
 from own_clip_scores import Judge, Scores
 from torch import Tensor
 
 import vidgen
+from flow.warp import in_frame
+from vidgen.evaluation import evaluate
 from vidgen.media.frames import open_source
 from vidgen.media.images import write_png
 from vidgen.media.imaging.conditions import resize_image, resize_labels
@@ -35,6 +40,7 @@ from vidgen.models.runtime import limit_threads
 from vidgen.models.vid2vid.blocks.agreement import agreement
 from vidgen.models.vid2vid.blocks.anchor import color_likeness
 from vidgen.models.vid2vid.blocks.outline_flow import ROLES, Motion
+from vidgen.models.vid2vid.recurrence import Drawing, FrameInputs
 from vidgen.system import durable
 
 REPOSITORY = Path(__file__).parents[2]
@@ -42,7 +48,7 @@ CLIPS = ("camvid", "face", "drive", "cockatoo")
 NUM_TRAINING_FRAMES, NUM_TEST_FRAMES = 59, 21
 ROAD_AND_HOUSES = {"camvid": (1, 3), "drive": (7, 11)}
 """The classes whose motion counts; all of them in the other clips."""
-BEFORE = "before"
+BEFORE, UNET = "before", "unet"
 TRAININGS = {
     BEFORE: (),
     "recipe": (),
@@ -52,6 +58,10 @@ TRAININGS = {
         "model.schedules.0.epochs=1640",
     ),
     "no-temporal": ("model.losses.warp_error_gan_weight=0",),
+    UNET: (),
+    "unet-no-foreground": ("model.generator.foreground_labels=[]",),
+    "unet-no-temporal": ("model.losses.temporal_gan_weight=0",),
+    "unet-no-image": ("model.losses.gan_weight=0",),
 }
 
 
@@ -60,16 +70,27 @@ def _rule(drawn: Tensor, warped: Tensor, labels: Tensor, motion: Motion) -> Tens
     return 1 - 0.8 * agreement(LabelWindow(labels), 2, motion.flow) * color_likeness(warped, drawn, 0.2)
 
 
-def _with_mask(mask: Callable[..., Tensor], network: Any) -> None:
-    network.mask.forward = mask
+def _with_rule(translator: Any) -> None:
+    translator.network.mask.forward = _rule
 
 
-def _with_constant(share: float, network: Any) -> None:
-    _with_mask(lambda drawn, *_: torch.full_like(drawn[:, :1], share), network)
+def _with_constant(share: float, translator: Any) -> None:
+    translator.network.mask.forward = lambda drawn, *_: torch.full_like(drawn[:, :1], share)
 
 
-def _without_foreground(network: Any) -> None:
-    network.flow.roles.weight.data[:, ROLES.index("foreground")] = -1e3
+def _unet_with_constant(share: float, translator: Any) -> None:
+    """Redraw the same share of all pixels that have a past."""
+    draw = translator.draw
+
+    def drawn(inputs: FrameInputs) -> Drawing:
+        drawing = draw(inputs)
+        return replace(drawing, mask=torch.where(in_frame(drawing.flow), share, 1.0))
+
+    translator.draw = drawn
+
+
+def _without_foreground(translator: Any) -> None:
+    translator.network.flow.roles.weight.data[:, ROLES.index("foreground")] = -1e3
 
 
 @dataclass(frozen=True)
@@ -87,10 +108,15 @@ ROWS = {
     "before": Row(BEFORE),
     "the recipe": Row("recipe"),
     "per frame": Row("per-frame"),
-    "the rule as mask": Row("recipe", partial(_with_mask, _rule)),
+    "the rule as mask": Row("recipe", _with_rule),
     **{f"{share} as mask": Row("recipe", partial(_with_constant, share)) for share in (0.15, 0.3)},
     "without foreground": Row("recipe", _without_foreground),
     "without temporal discriminator": Row("no-temporal"),
+    "unet": Row(UNET),
+    **{f"unet with {share} as mask": Row(UNET, partial(_unet_with_constant, share)) for share in (0.15, 0.3, 0.5)},
+    "unet without foreground": Row("unet-no-foreground"),
+    "unet without temporal discriminator": Row("unet-no-temporal"),
+    "unet without image discriminators": Row("unet-no-image"),
 }
 
 
@@ -151,6 +177,7 @@ class Clip:
         if not done.exists():
             sets = [f"train.stretch={self.options.length}", "train.sample_every_steps=0", *TRAININGS[training]]
             arguments = ["train", self.split / "learned", "-o", run, "--threads", 1, *(f"--set={each}" for each in sets)]
+            arguments += ["--init", self.options.unet] if training.startswith(UNET) else []
             started = os.times().children_user
             _vidgen(*arguments, checkout=self.options.before if training == BEFORE else REPOSITORY)
             durable.write_json(done, {"cpu_seconds_of_last_call": round(os.times().children_user - started)})
@@ -163,7 +190,7 @@ class Clip:
             model, labels = vidgen.load(self.trained(row.training)), self.later("labels")
             translator = model.backend.translator  # type: ignore[attr-defined]
             if row.change is not None:
-                row.change(translator.network)
+                row.change(translator)
             session, frames, seconds = model.session(labels[0].shape[:2], use_footage=False), [], []
             with nullcontext() if row.uses_references else translator.without_frames():
                 for ids in labels:
@@ -171,14 +198,26 @@ class Clip:
                     frames.append(session.step(ids))
                     seconds.append(time.process_time() - started)
             write_png(kept.with_suffix(".png"), add_caption(np.hstack(frames[-3:]), name))
-            durable.write_json(kept, [*self.judge(frames), 1000 * float(np.median(seconds))])
+            durable.write_json(kept, [*self.judge(frames), *self._warping_and_sharpness(frames), 1000 * float(np.median(seconds))])
         return list(json.loads(kept.read_text()))
+
+    def _warping_and_sharpness(self, frames: list[np.ndarray]) -> tuple[float, float]:
+        report = evaluate(frames, source=self.later("images"), metrics="warp_error", findings=False, consistency=False, cache=None)
+        sharpness = np.mean([np.abs(cv2.Laplacian(cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY), cv2.CV_32F)).mean() for frame in frames])
+        return 1000 * (report.get("warp_error@1") or math.nan), float(sharpness)
 
     def table(self, names: list[str]) -> Iterator[str]:
         """Yield the lines of a Markdown table, and write the sheet."""
-        yield f"| {self.name} | {' | '.join(Scores._fields).replace('_', ' ')} | ms for a frame |\n|---|---|---|---|---|---|"
+        columns = [
+            self.name,
+            *(name.replace("_", " ") for name in Scores._fields),
+            "warping error x1000",
+            "sharpness",
+            "ms for a frame",
+        ]
+        yield f"| {' | '.join(columns)} |\n{'|---' * len(columns)}|"
         for name in names:
-            yield "| {} | {:.0f} | {:.2f} | {:.1f} | {:.1f} | {:.0f} |".format(name, *self.scored(name))
+            yield "| {} | {:.0f} | {:.2f} | {:.1f} | {:.1f} | {:.3g} | {:.1f} | {:.0f} |".format(name, *self.scored(name))
         strips = [next(iter(open_source(self.folder / "rows" / f"{name}.png"))).pixels for name in names]
         write_png(self.folder / "sheet.png", np.vstack([*strips, np.hstack(self.later("images")[-3:])]))
 
@@ -191,12 +230,16 @@ def main() -> None:
         "--data", type=lambda text: Path(text).resolve(), required=True, help="holds camvid, face and video/cockatoo"
     )
     parser.add_argument("--before", type=Path, help="a checkout of an earlier version, to train with as well")
+    parser.add_argument(
+        "--unet", type=lambda text: Path(text).resolve(), help="a run of vid2vid/street_photos, to fine-tune as well"
+    )
     parser.add_argument("--length", type=float, default=1.0, help="factor on the steps of every training")
     parser.add_argument("--clips", nargs="+", choices=CLIPS, default=CLIPS)
     parser.add_argument("--trainings", nargs="+", choices=TRAININGS, default=list(TRAININGS), help="only the rows of these")
     options = parser.parse_args()
     limit_threads(1)
     trainings = set(options.trainings) - (set() if options.before else {BEFORE})
+    trainings = {name for name in trainings if options.unet or not name.startswith(UNET)}
     for name in options.clips:
         clip = Clip(name, options.work.resolve() / f"{name}-{options.length:g}", options)
         for line in clip.table([row for row in ROWS if ROWS[row].training in trainings]):

@@ -121,9 +121,8 @@ class UnetModel(Vid2Vid):
 
         extras = {"is_foreground": is_foreground}
         if training is not None:
-            excess = (drawn - image).abs().mean((1, 2, 3)) + _LOGIT_EXCESS_SHARE * F.relu(logit.abs() - _LARGEST_LOGIT).mean(
-                (1, 2, 3)
-            )
+            saturation = _LOGIT_EXCESS_SHARE * F.relu(logit.abs() - _LARGEST_LOGIT)
+            excess = (drawn - image).abs().mean((1, 2, 3)) + saturation.mean((1, 2, 3))
             extras |= {"excess": excess, "evidence": evidence, "looks": looks}
         return Drawing(image, flow, mask, warped, memory={"looks": looks}, extras=extras)
 

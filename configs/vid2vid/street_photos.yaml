@@ -17,21 +17,21 @@ model:
     flow_weight: 1
   schedules:
     # A step makes an update for each frame of its clips.
-    - epochs: 500
-      decay_epochs: 550
+    - epochs: 800
+      decay_epochs: 800
       warmup_epochs: 2
       final_rate_share: 0.05
       adversarial_from_epoch: 4
       adversarial_ramp_epochs: 12
       learning_rate: 1.2e-3
-      clip_frames: 24
-      max_clip_frames: 24
+      clip_frames: 16
+      max_clip_frames: 16
       grow_every_epochs: 100000
 data:
   root: data/street-photos
   condition:
     labels: {table: table.json}
-  streams: {still_share: 0.6}
+  streams: {still_share: 0.5}
   is_checked: false
   width: 384
   height: 192
@@ -45,5 +45,5 @@ train:
   muon_momentum: 0.8
   steps_per_epoch: 1
   ema_decay: 0.997
-  sample_every_steps: 100
-  checkpoint_every_steps: 5
+  sample_every_steps: 200
+  checkpoint_every_steps: 10

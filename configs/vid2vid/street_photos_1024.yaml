@@ -9,8 +9,8 @@ model:
       finest_only_epochs: 120
       final_rate_share: 0.1
       learning_rate: 1.0e-3
-      clip_frames: 24
-      max_clip_frames: 24
+      clip_frames: 16
+      max_clip_frames: 16
       grow_every_epochs: 100000
 data: {width: 1024, height: 512, enlarge: 1.1}
 train: {batch_size: 4, micro_batch_size: 4, ema_decay: 0.995}

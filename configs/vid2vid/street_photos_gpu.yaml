@@ -12,8 +12,8 @@ model:
       adversarial_from_epoch: 2
       adversarial_ramp_epochs: 20
       learning_rate: 1.0e-3
-      clip_frames: 32
-      max_clip_frames: 32
+      clip_frames: 16
+      max_clip_frames: 16
       grow_every_epochs: 100000
 data: {width: 512, height: 256, crop_width: null, crop_height: null, enlarge: 1.5}
 train: {batch_size: 16, micro_batch_size: 16, checkpoint_every_steps: 50}

@@ -64,7 +64,17 @@ def test_a_new_object_is_drawn_whole_however_much_the_network_wants_to_keep():
     model.network.unet.write.pixels.bias.data[-4:] = 20
     mask = _frames(model, labels).mask[0, 1, 0]
     assert mask[4:12, 45:55].eq(1).all()
-    assert mask[26:30, 36:56].max() < 0.15
+    assert mask[26:30, 36:56].max() == pytest.approx(0.25)
+
+
+def test_a_damaged_past_shows_at_first_and_is_forgotten():
+    model, labels = build(_config()).eval(), Condition(labels=_labels(1).expand(-1, 40, -1, -1))
+    with torch.no_grad():
+        _, carry = model.translate(labels.slice_time(0, 1))
+        damaged = replace(carry, past=(1 - carry.past[0],)).remembering(features=5 * torch.randn_like(carry.memory["features"]))
+        ours, sound = (model.translate(labels, each)[0] for each in (damaged, carry))
+    assert (ours.raw - sound.raw)[:, 0].abs().mean() > 0.05
+    assert (ours.frames - sound.frames)[:, -1].abs().max() < 2 / 255
 
 
 def test_only_the_foreground_classes_come_from_the_foreground():

@@ -1,35 +1,34 @@
 """The generator that draws frames from label maps, with one U-Net.
 
-    flow                         = OutlineFlow(previous labels, labels)
-    warped                       = warp(previous frame, flow)
-    background, foreground, mask = Unet(labels, look, warped, where the labels disagree along the flow)
-    frame                        = mask * (background + foreground) + (1 - mask) * warped
+    flow                                   = OutlineFlow(previous labels, labels)
+    background, foreground, mask, features = Unet(labels, look, warp(previous features and noise, flow))
+    frame                                  = mask * (background + foreground) + (1 - mask) * warp(previous frame, flow)
 
-The flow learns first, from the reference flow of whole clips. The U-Net then learns from crops, in which no camera's motion shows,
-so it follows a reference flow that is made as inexact as the learned one. Its past is nearly always what it has drawn.
+Both blends forget their past within some frames, so a long video cannot decay. The flow learns first, from the reference flow of
+whole clips. The U-Net then learns from crops, in which no camera's motion shows, so it follows a reference flow that is made as
+inexact as the learned one.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
-from functools import partial
 
 import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from flow.warp import in_frame
+from flow.warp import in_frame, sample, sampling_grid, warp
 from vidgen.models.networks.compact_layers import averaged, enlarged, without_grid
 from vidgen.models.networks.tiled_noise import NOISE_SIDE, tiled_noise
-from vidgen.models.networks.warps import warp_bicubic, warp_nearest
+from vidgen.models.networks.warps import warp_nearest
 from vidgen.models.translators.base import Networks
 from vidgen.models.vid2vid.blocks.looks import CELL, class_shares, looks_of, mean_look
 from vidgen.models.vid2vid.blocks.outline_flow import included_weights
 from vidgen.models.vid2vid.explanation import explain_frame
-from vidgen.models.vid2vid.generators.unet_network import NOISE_CHANNELS, UnetGenerator
+from vidgen.models.vid2vid.generators.unet_network import NOISE_CHANNELS, Past, UnetGenerator
 from vidgen.models.vid2vid.losses.flow import motion_losses
 from vidgen.models.vid2vid.losses.unet import Comparison, Critics
 from vidgen.models.vid2vid.model import Vid2Vid
-from vidgen.models.vid2vid.recurrence import Drawing, FrameInputs
+from vidgen.models.vid2vid.recurrence import Drawing, FrameInputs, Training
 from vidgen.models.vid2vid.settings import Config
 from vidgen.models.vid2vid.settings.unet import UnetSettings
 from vidgen.models.vid2vid.stages import scheduled_stages
@@ -42,20 +41,19 @@ _FLOW_OPTIMIZER = OptimizerSettings(betas=(0.9, 0.99), module_scales=(25.0, 0.5)
 _FLOW_RATE, _FLOW_FRAMES = 2e-3, 8
 _LARGEST_SIZE = (512, 1024)
 _NOISE_STEP = (23, 37)
-"""Each frame gets other noise, so that no texture sticks to the screen."""
-_LEAST_MASK = 0.12
-"""With less, the drawn frame would stop being a picture, and become a correction of the past."""
+"""Each frame adds another part of the tile of noise."""
+_KEPT_NOISE, _KEPT_FEATURES, _LEAST_MASK = 0.98, 0.8, 0.25
+"""How much of its past each frame keeps at most, and how much of a pixel it redraws at least."""
+_NO_VARIANCE = 0.01
 _LARGEST_LOGIT, _LOGIT_EXCESS_SHARE = 3.0, 0.02
 """Beyond it, the mask would get no gradient. Such a logit counts as a small excess of the colors."""
 _LOOK_DROPOUT = 0.2
-_REAL_PAST_SHARE = 0.04
-"""Of the training frames; they teach to go on from a real first frame."""
 _FLOW_GAINS, _FLOW_PIXEL_ERROR = (0.3, 1.2), 3.0
 """Outlines show only a part of the motion. Most frames get far smaller errors in pixels."""
 
 
 class UnetModel(Vid2Vid):
-    """vid2vid with a `UnetGenerator`. Its memory is the look of the video."""
+    """vid2vid with a `UnetGenerator`. Its memory is the look of the video, and the parts of a `Past`."""
 
     has_capturable_step = True
     is_sensitive_to_rounding = True
@@ -82,7 +80,9 @@ class UnetModel(Vid2Vid):
         return network
 
     def first_memory(self, size: tuple[int, int]) -> dict[str, Tensor]:
-        return {"looks": torch.zeros_like(self.network.look)}
+        cells = [side // (CELL * self._shrink(size[0])) for side in size]
+        channels = {"features": self.settings.channels[1], "noise": NOISE_CHANNELS, "variance": 1}
+        return {"looks": torch.zeros_like(self.network.look)} | {name: torch.zeros(1, n, *cells) for name, n in channels.items()}
 
     def prepare(self, inputs: FrameInputs) -> FrameInputs:
         """Let a training clip begin anew at each of its cuts."""
@@ -98,19 +98,15 @@ class UnetModel(Vid2Vid):
             motion = network.flow(window, place)
             return Drawing(inputs.previous, motion.flow, extras={"foreground": motion.foreground, "camera": motion.camera})
 
-        # Move the previous frame to where its surfaces are now.
-        flow, previous = (network.flow(window).flow, inputs.previous) if training is None else _taught(inputs)
+        # The past is of no use where it shows another class.
+        flow, shrink = network.flow(window).flow if training is None else _taught_flow(training), self._shrink(labels.shape[-2])
         known = (in_frame(flow) if inputs.raw_only is None else in_frame(flow) & ~inputs.raw_only).float()
-        warped = warp_bicubic(previous, flow)
-        changed = (warp_nearest(window[:, :1].float(), flow) != labels[:, None]).float()
-        speed = torch.log1p(flow.abs().sum(1, keepdim=True) / self._shrink(labels)) / 2
-        evidence = torch.cat([known, known * changed, known * speed], dim=1)
-
-        # Draw what it lacks. Where the past shows another class, it is hidden, or the U-Net would copy a ghost.
+        changed = known * (warp_nearest(window[:, :1].float(), flow) != labels[:, None])
         is_usable = known * (1 - 2 * averaged(changed)).clamp(min=0)
-        looks, noise = self._looks(inputs), partial(self._noise, inputs)
-        past = torch.cat([is_usable * warped, evidence], dim=1)
-        layers = network(labels, looks, past, place, noise, enhances=self._shrink(labels) > 1)
+        cell_flow, *in_cells = (F.avg_pool2d(each, CELL * shrink) for each in (flow, known, is_usable))
+        looks, past = self._looks(inputs), self._past(inputs, cell_flow / (CELL * shrink), *in_cells)
+
+        layers, features = network(labels, looks, place, past, enhances=shrink > 1)
         is_foreground = self.is_foreground[labels + 1][:, None]
         drawn = without_grid(layers.background + averaged(is_foreground.float()) * layers.foreground).float()
         image = drawn.clamp(-1, 1)
@@ -123,12 +119,28 @@ class UnetModel(Vid2Vid):
         if training is not None:
             saturation = _LOGIT_EXCESS_SHARE * F.relu(logit.abs() - _LARGEST_LOGIT)
             excess = (drawn - image).abs().mean((1, 2, 3)) + saturation.mean((1, 2, 3))
-            extras |= {"excess": excess, "evidence": evidence, "looks": looks}
-        return Drawing(image, flow, mask, warped, memory={"looks": looks}, extras=extras)
+            speed = known * torch.log1p(flow.abs().sum(1, keepdim=True) / shrink) / 2
+            extras |= {"excess": excess, "evidence": torch.cat([known, changed, speed], dim=1), "looks": looks}
+        memory = {"looks": looks, "features": features, "noise": past.noise, "variance": past.variance}
+        return Drawing(image, flow, mask, memory=memory, extras=extras)
 
-    def _shrink(self, frames: Tensor) -> int:
-        """Return the factor by which the U-Net draws smaller than some frames [...,H,W]."""
-        return 2 if self.settings.enhancer_rows is not None and frames.shape[-2] >= self.settings.enhancer_rows else 1
+    def _shrink(self, height: int) -> int:
+        """Return the factor by which the U-Net draws smaller than frames of some height."""
+        return 2 if self.settings.enhancer_rows is not None and height >= self.settings.enhancer_rows else 1
+
+    def _past(self, inputs: FrameInputs, flow: Tensor, known: Tensor, is_usable: Tensor) -> Past:
+        """Move the memory along a flow in cells, and renew a part of its noise."""
+        features = sample(inputs.memory["features"], sampling_grid(flow), "bicubic")
+        noise, variance = (warp(inputs.memory[name], flow) for name in ("noise", "variance"))
+        known = known * (variance > _NO_VARIANCE)  # a given first frame leaves no memory
+        if inputs.training is None:
+            down, right = (inputs.frame_number * step for step in _NOISE_STEP)
+            new_noise = tiled_noise(self.network.noise, noise, (down, right))
+        else:
+            new_noise = torch.randn_like(noise)
+        kept_noise, kept = _KEPT_NOISE * known, _KEPT_FEATURES * known * is_usable
+        noise = kept_noise * noise + (1 - kept_noise.square()).sqrt() * new_noise
+        return Past(features, noise, kept, (1 - kept).square() + kept.square() * variance)
 
     def _looks(self, inputs: FrameInputs) -> Tensor:
         """Return the generator's look. A training clip keeps that of its first real frame, without some of the classes."""
@@ -141,18 +153,12 @@ class UnetModel(Vid2Vid):
 
     def _looks_of(self, frames: Tensor, labels: Tensor) -> Tensor:
         """Measure the looks of real frames [N,3,H,W] with their ids [N,H,W]."""
-        shrink = self._shrink(labels)
+        shrink = self._shrink(labels.shape[-2])
         return looks_of(F.avg_pool2d(frames, shrink), class_shares(labels[:, ::shrink, ::shrink], self.config.num_labels))
 
     def adopt_look(self, photos: Iterable[Sequence[Tensor]]) -> None:
         """Take the mean look of the photos. The generator chooses freely for classes that they lack."""
         self.network.look.copy_(mean_look(torch.cat([self._looks_of(*photo) for photo in photos])))
-
-    def _noise(self, inputs: FrameInputs, level: int, like: Tensor) -> Tensor:
-        if inputs.training is not None:
-            return torch.randn(len(like), *like.shape[2:], NOISE_CHANNELS, device=like.device).permute(0, 3, 1, 2)
-        down, right = (inputs.frame_number * step for step in _NOISE_STEP)
-        return tiled_noise(self.network.noise[level], like, (down, right))
 
     def explain(self, condition: Condition, output: Output) -> dict[str, Tensor]:
         return explain_frame(output, foreground_mask=output.extras["is_foreground"][:, -1].float())
@@ -213,20 +219,19 @@ class UnetModel(Vid2Vid):
             return motion_losses(batch, output, self.config.losses.flow_weight)
         if phase.name == "generator":
             assert self.critics is not None
-            output.extras["comparison"] = Comparison(self.critics, self.config, batch, output, networks, self._shrink(batch.target))
+            output.extras["comparison"] = Comparison(
+                self.critics, self.config, batch, output, networks, self._shrink(batch.target.shape[-2])
+            )
             is_adversarial = step.stage.adversarial != (0.0, 0.0)
             return output.extras["comparison"].generator_losses(step.between(step.stage.adversarial) if is_adversarial else None)
         comparison: Comparison = output.extras["comparison"]
         return comparison.image_discriminator_losses() if "image" in phase.name else comparison.temporal_discriminator_losses()
 
 
-def _taught(inputs: FrameInputs) -> tuple[Tensor, Tensor]:
-    """Return the flow and the previous frame for a training frame."""
-    assert inputs.training is not None
-    batch, time, previous = inputs.training.batch, inputs.training.time, inputs.previous
-    assert batch.flow is not None
-    gain, amount, chance = torch.rand(3, len(previous), 1, 1, 1, device=previous.device)
-    wobble = F.interpolate(torch.randn(len(previous), 2, 4, 8, device=previous.device), previous.shape[2:], mode="bilinear")
-    least, most = _FLOW_GAINS
-    flow = batch.flow[:, time] * (least + (most - least) * gain) + _FLOW_PIXEL_ERROR * amount**4 * wobble
-    return flow, previous.where(chance > _REAL_PAST_SHARE, batch.target[:, max(0, time - 1)])
+def _taught_flow(training: Training) -> Tensor:
+    """Return the reference flow of a training frame, with errors like those of the learned flow."""
+    assert training.batch.flow is not None
+    flow, (least, most) = training.batch.flow[:, training.time], _FLOW_GAINS
+    gain, amount = torch.rand(2, len(flow), 1, 1, 1, device=flow.device)
+    wobble = F.interpolate(torch.randn(len(flow), 2, 4, 8, device=flow.device), flow.shape[2:], mode="bilinear")
+    return flow * (least + (most - least) * gain) + _FLOW_PIXEL_ERROR * amount**4 * wobble

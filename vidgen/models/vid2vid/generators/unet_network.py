@@ -1,12 +1,14 @@
 """The networks of the generator `unet`: a U-Net, pix2pixHD's local enhancer, and the flow.
 
-Neither of the first two has statistics over a frame or a batch, so a crop is drawn as the whole frame is.
+Neither of the first two has statistics over a frame or a batch, so a crop is drawn as the whole frame is. Neither sees the previous
+frame, which it would learn to copy, with all distortions of the flow. The U-Net instead blends its features at a quarter of the
+size with their moved past, and decodes the blend. So one texture turns into the next, where a blend of pixels would show both.
 
 Source: Ronneberger et al., "U-Net", MICCAI 2015; Wang et al., "High-Resolution Image Synthesis and Semantic Manipulation with
 Conditional GANs", CVPR 2018, section 3.2.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from itertools import pairwise
 from typing import NamedTuple
 
@@ -20,16 +22,27 @@ from vidgen.models.vid2vid.blocks.looks import LOOK_CHANNELS, class_shares, one_
 from vidgen.models.vid2vid.blocks.outline_flow import ROLES, OutlineFlow
 
 NOISE_CHANNELS = 8
-PAST_CHANNELS = 6
-"""The warped previous frame, where it is known, where its labels differ from the present ones, and how fast it moves."""
 _LAYER_CHANNELS = (3, 3, 1)
 _ENHANCER_CHANNELS = 24
+_BLENDED_LEVEL = 1
 _HEAD_CHANNELS = 64
 _COARSE_FROM_LEVEL = 2
 """On finer levels, a norm would take as long as the convolutions."""
 
-type Noise = Callable[[int, Tensor], Tensor]
-"""(level, its features [N,C,h,w]) -> [N,NOISE_CHANNELS,h,w]."""
+
+class Past(NamedTuple):
+    """What the U-Net gets of earlier frames, at a quarter of its size, and moved to where their surfaces are now.
+
+    Attributes:
+        noise: [N,NOISE_CHANNELS,h,w].
+        kept: [N,1,h,w], the share of the blend that these `features` [N,C,h,w] get.
+        variance: [N,1,h,w], that of the blend if the features of all frames were independent, with a variance of 1.
+    """
+
+    features: Tensor
+    noise: Tensor
+    kept: Tensor
+    variance: Tensor
 
 
 class Layers(NamedTuple):
@@ -132,7 +145,7 @@ class _Writer(nn.Module):
 
 
 class Unet(nn.Module):
-    """Draws a frame from its labels, its look and its past."""
+    """Draws a frame from its labels, its look and its `Past`."""
 
     def __init__(self, num_labels: int, channels: Sequence[int]) -> None:
         super().__init__()
@@ -141,26 +154,33 @@ class Unet(nn.Module):
         def blocks(level: int, count: int) -> nn.Sequential:
             return nn.Sequential(*(_Block(channels[level], is_coarse=level >= _COARSE_FROM_LEVEL) for _ in range(count)))
 
-        self.read = _Reader(num_labels, PAST_CHANNELS + LOOK_CHANNELS + 2, channels[0])
+        self.read = _Reader(num_labels, LOOK_CHANNELS + 2, channels[0])
         self.down = nn.ModuleList(_convolution(fine, coarse, 3, 2, gain=1.4) for fine, coarse in pairwise(channels))
         self.encode = nn.ModuleList(blocks(level, int(level >= last - 1)) for level in range(1, last + 1))
         self.attend = _Attention(channels[-1])
         self.style = nn.ModuleList(_Style(num_labels, width) for width in channels[1:])
         self.decode = nn.ModuleList(blocks(level, 2 if 0 < level < last else 1) for level in range(last + 1))
         self.up = nn.ModuleList(_convolution(coarse, fine, 1, gain=0.8) for fine, coarse in pairwise(channels))
+        self.history = _convolution(3, channels[_BLENDED_LEVEL], 1, gain=0.3)
         self.write = _Writer(channels[0], gain=0.1)
 
-    def forward(self, labels: Tensor, looks: Tensor, past: Tensor, place: Tensor | None, noise: Noise) -> tuple[Tensor, Tensor]:
-        """Return the channels of `Layers`, and the features that they were made of. `place` is that of a `Condition`."""
-        skips = [self.read(labels, past, painted(looks, labels), coordinates(past, place))]
+    def forward(self, labels: Tensor, looks: Tensor, place: Tensor | None, past: Past) -> tuple[Tensor, Tensor, Tensor]:
+        """Return the channels of `Layers`, the features that they were made of, and the blend. `place` is that of a `Condition`."""
+        look = painted(looks, labels)
+        skips = [self.read(labels, look, coordinates(look, place))]
         for down, encode in zip(self.down, self.encode, strict=True):
             skips.append(encode(down(_activated(skips[-1]))))
         x, shares = self.attend(skips.pop()), class_shares(labels, looks.shape[1])
         for level in range(len(skips), 0, -1):
-            x = self.decode[level](self.style[level - 1](x, noise(level, x), F.avg_pool2d(shares, 2 ** (level - 1)), looks))
-            x = skips.pop() + _doubled(self.up[level - 1](x))
+            noise, level_shares = (F.avg_pool2d(each, 2 ** (level - 1)) for each in (past.noise, shares))
+            x = self.style[level - 1](x, _normed(noise), level_shares, looks)
+            if level == _BLENDED_LEVEL:
+                disagreement = past.kept * (x.detach() - past.features).abs().mean(1, keepdim=True)
+                blend = torch.lerp(x.float(), past.features, past.kept)
+                x = blend.to(x.dtype) + self.history(beside(past.kept, past.variance.sqrt(), disagreement))
+            x = skips.pop() + _doubled(self.up[level - 1](self.decode[level](x)))
         x = self.decode[0](x)
-        return self.write(x), x
+        return self.write(x), x, blend
 
 
 class LocalEnhancer(nn.Module):
@@ -168,21 +188,15 @@ class LocalEnhancer(nn.Module):
 
     def __init__(self, num_labels: int, coarse_channels: int) -> None:
         super().__init__()
-        self.read = _Reader(num_labels, PAST_CHANNELS, _ENHANCER_CHANNELS)
+        self.read = _Reader(num_labels, sum(_LAYER_CHANNELS), _ENHANCER_CHANNELS)
         self.up = _convolution(coarse_channels, _ENHANCER_CHANNELS, 1)
-        self.noise = _convolution(NOISE_CHANNELS, _ENHANCER_CHANNELS, 1, gain=0.1)
-        self.join = _convolution(sum(_LAYER_CHANNELS), _ENHANCER_CHANNELS, 1)
         self.decode = nn.Sequential(_Block(_ENHANCER_CHANNELS), _Block(_ENHANCER_CHANNELS))
         self.write = _Writer(_ENHANCER_CHANNELS, gain=0.0)
 
-    def forward(self, labels: Tensor, past: Tensor, coarse: Tensor, features: Tensor, noise: Noise) -> Tensor:
-        """Return the channels of `Layers`, given the two results of the U-Net."""
-        x = (
-            self.read(labels, past)
-            + self.join(beside(coarse))
-            + _doubled(self.up(_normed(features)) + self.noise(noise(0, features)))
-        )
-        return enlarged(coarse) + self.write(self.decode(x))
+    def forward(self, labels: Tensor, coarse: Tensor, features: Tensor) -> Tensor:
+        """Return the channels of `Layers`, given those of the U-Net and their features."""
+        coarse = enlarged(coarse)
+        return coarse + self.write(self.decode(self.read(labels, coarse) + _doubled(self.up(_normed(features)))))
 
 
 class _Roles(nn.Module):
@@ -202,7 +216,7 @@ class UnetGenerator(nn.Module):
 
     Attributes:
         look: [1,num_labels,LOOK_CHANNELS], the look in which it draws, at first that of its training data.
-        noise: a tile of it for each level.
+        noise: a tile of it.
     """
 
     look: Tensor
@@ -215,12 +229,11 @@ class UnetGenerator(nn.Module):
         self.flow = OutlineFlow(num_labels)
         self.flow.roles = _Roles(num_labels)  # type: ignore[assignment]
         self.register_buffer("look", torch.zeros(1, num_labels, LOOK_CHANNELS))
-        self.register_buffer("noise", torch.randn(len(channels), NOISE_CHANNELS, noise_side, noise_side))
+        self.register_buffer("noise", torch.randn(NOISE_CHANNELS, noise_side, noise_side))
 
-    def forward(self, labels: Tensor, looks: Tensor, past: Tensor, place: Tensor | None, noise: Noise, *, enhances: bool) -> Layers:
-        """Draw ids [N,H,W]. The `past` is [N,PAST_CHANNELS,H,W]."""
-        if self.enhancer is None or not enhances:
-            drawn, _ = self.unet(labels, looks, past, place, noise)
-        else:
-            drawn = self.enhancer(labels, past, *self.unet(labels[:, ::2, ::2], looks, F.avg_pool2d(past, 2), place, noise), noise)
-        return Layers(*drawn.split(_LAYER_CHANNELS, dim=1))
+    def forward(self, labels: Tensor, looks: Tensor, place: Tensor | None, past: Past, *, enhances: bool) -> tuple[Layers, Tensor]:
+        """Draw ids [N,H,W]. Also returns the features for the next frame's `Past`."""
+        drawn, features, blend = self.unet(labels[:, ::2, ::2] if enhances else labels, looks, place, past)
+        if enhances and self.enhancer is not None:
+            drawn = self.enhancer(labels, drawn, features)
+        return Layers(*drawn.split(_LAYER_CHANNELS, dim=1)), blend

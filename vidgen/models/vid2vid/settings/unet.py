@@ -16,7 +16,7 @@ _FOREGROUND = {"car", "person"}
 
 
 class UnetSettings(GeneratorSettings):
-    """A U-Net that reads the label map and the warped previous frame, and draws background, foreground and occlusion mask."""
+    """A U-Net that reads the label map and its own warped features, and draws background, foreground and occlusion mask."""
 
     kind: Literal["unet"] = "unet"
     channels: Annotated[tuple[Annotated[int, Field(ge=8, multiple_of=8)], ...], Field(min_length=2)] = (32, 48, 96, 160, 192)

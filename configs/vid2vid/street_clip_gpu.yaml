@@ -11,8 +11,8 @@ model:
       adversarial_from_epoch: 2
       adversarial_ramp_epochs: 15
       learning_rate: 7.0e-4
-      clip_frames: 32
-      max_clip_frames: 32
+      clip_frames: 16
+      max_clip_frames: 16
       grow_every_epochs: 100000
 data:
   root: data/drive

@@ -12,7 +12,7 @@ model:
     l1_weight: 2
     gan_weight: 0.2
     temporal_gan_weight: 0.3
-    warp_weight: 10
+    warp_weight: 5
     flow_weight: 1
   schedules:
     # A step makes an update for each frame of its clips.

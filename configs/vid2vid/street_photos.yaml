@@ -12,8 +12,8 @@ model:
     feature_matching_weight: 8
     l1_weight: 0.5
     gan_weight: 0.3
-    temporal_gan_weight: 0.5
-    warp_weight: 10
+    temporal_gan_weight: 0.3
+    warp_weight: 5
     flow_weight: 1
   schedules:
     # A step makes an update for each frame of its clips.

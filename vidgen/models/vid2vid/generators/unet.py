@@ -40,9 +40,10 @@ _FLOW_OPTIMIZER = OptimizerSettings(betas=(0.9, 0.99), module_scales=(25.0, 0.5)
 """The roles of the classes have far to go."""
 _FLOW_RATE, _FLOW_FRAMES = 2e-3, 8
 _LARGEST_SIZE = (512, 1024)
+_NOISE_CELL = 2
 _NOISE_STEP = (23, 37)
 """Each frame adds another part of the tile of noise."""
-_KEPT_NOISE, _KEPT_FEATURES, _LEAST_MASK = 0.98, 0.8, 0.25
+_KEPT_NOISE, _KEPT_FEATURES, _LEAST_MASK = 0.97, 0.8, 0.25
 """How much of its past each frame keeps at most, and how much of a pixel it redraws at least."""
 _NO_VARIANCE = 0.01
 _LARGEST_LOGIT, _LOGIT_EXCESS_SHARE = 3.0, 0.02
@@ -53,7 +54,7 @@ _FLOW_GAINS, _FLOW_PIXEL_ERROR = (0.3, 1.2), 3.0
 
 
 class UnetModel(Vid2Vid):
-    """vid2vid with a `UnetGenerator`. Its memory is the look of the video, and the parts of a `Past`."""
+    """vid2vid with a `UnetGenerator`. Its memory is the look of the video, its noise, and its `Past`."""
 
     has_capturable_step = True
     is_sensitive_to_rounding = True
@@ -80,9 +81,11 @@ class UnetModel(Vid2Vid):
         return network
 
     def first_memory(self, size: tuple[int, int]) -> dict[str, Tensor]:
-        cells = [side // (CELL * self._shrink(size[0])) for side in size]
-        channels = {"features": self.settings.channels[1], "noise": NOISE_CHANNELS, "variance": 1}
-        return {"looks": torch.zeros_like(self.network.look)} | {name: torch.zeros(1, n, *cells) for name, n in channels.items()}
+        planes = {"features": (self.settings.channels[1], CELL), "variance": (1, CELL), "noise": (NOISE_CHANNELS, _NOISE_CELL)}
+        height, width = (side // self._shrink(size[0]) for side in size)
+        look = self.network.look
+        memory = {name: look.new_zeros(1, count, height // cell, width // cell) for name, (count, cell) in planes.items()}
+        return memory | {"looks": torch.zeros_like(look)}
 
     def prepare(self, inputs: FrameInputs) -> FrameInputs:
         """Let a training clip begin anew at each of its cuts."""
@@ -103,10 +106,10 @@ class UnetModel(Vid2Vid):
         known = (in_frame(flow) if inputs.raw_only is None else in_frame(flow) & ~inputs.raw_only).float()
         changed = known * (warp_nearest(window[:, :1].float(), flow) != labels[:, None])
         is_usable = known * (1 - 2 * averaged(changed)).clamp(min=0)
-        cell_flow, *in_cells = (F.avg_pool2d(each, CELL * shrink) for each in (flow, known, is_usable))
-        looks, past = self._looks(inputs), self._past(inputs, cell_flow / (CELL * shrink), *in_cells)
+        looks, noise = self._looks(inputs), self._moved_noise(inputs, flow, known, shrink)
+        past = _moved_past(inputs, flow, is_usable, CELL * shrink)
 
-        layers, features = network(labels, looks, place, past, enhances=shrink > 1)
+        layers, features = network(labels, looks, place, F.avg_pool2d(noise, CELL // _NOISE_CELL), past, enhances=shrink > 1)
         is_foreground = self.is_foreground[labels + 1][:, None]
         drawn = without_grid(layers.background + averaged(is_foreground.float()) * layers.foreground).float()
         image = drawn.clamp(-1, 1)
@@ -121,26 +124,23 @@ class UnetModel(Vid2Vid):
             excess = (drawn - image).abs().mean((1, 2, 3)) + saturation.mean((1, 2, 3))
             speed = known * torch.log1p(flow.abs().sum(1, keepdim=True) / shrink) / 2
             extras |= {"excess": excess, "evidence": torch.cat([known, changed, speed], dim=1), "looks": looks}
-        memory = {"looks": looks, "features": features, "noise": past.noise, "variance": past.variance}
+        memory = {"looks": looks, "features": features, "noise": noise, "variance": past.variance}
         return Drawing(image, flow, mask, memory=memory, extras=extras)
 
     def _shrink(self, height: int) -> int:
         """Return the factor by which the U-Net draws smaller than frames of some height."""
         return 2 if self.settings.enhancer_rows is not None and height >= self.settings.enhancer_rows else 1
 
-    def _past(self, inputs: FrameInputs, flow: Tensor, known: Tensor, is_usable: Tensor) -> Past:
-        """Move the memory along a flow in cells, and renew a part of its noise."""
-        features = sample(inputs.memory["features"], sampling_grid(flow), "bicubic")
-        noise, variance = (warp(inputs.memory[name], flow) for name in ("noise", "variance"))
-        known = known * (variance > _NO_VARIANCE)  # a given first frame leaves no memory
+    def _moved_noise(self, inputs: FrameInputs, flow: Tensor, known: Tensor, shrink: int) -> Tensor:
+        """Move the noise along the flow, and renew a part of it. It takes whole steps, since interpolation would smooth it."""
+        cells, cell = inputs.memory["variance"], _NOISE_CELL * shrink
         if inputs.training is None:
             down, right = (inputs.frame_number * step for step in _NOISE_STEP)
-            new_noise = tiled_noise(self.network.noise, noise, (down, right))
+            new = tiled_noise(self.network.noise, cells, (down, right))
         else:
-            new_noise = torch.randn_like(noise)
-        kept_noise, kept = _KEPT_NOISE * known, _KEPT_FEATURES * known * is_usable
-        noise = kept_noise * noise + (1 - kept_noise.square()).sqrt() * new_noise
-        return Past(features, noise, kept, (1 - kept).square() + kept.square() * variance)
+            new = torch.randn(len(cells), NOISE_CHANNELS, *cells.shape[2:], device=cells.device)
+        moved, kept = warp_nearest(inputs.memory["noise"], F.avg_pool2d(flow, cell) / cell), _KEPT_NOISE * F.avg_pool2d(known, cell)
+        return kept * moved + (1 - kept.square()).sqrt() * F.interpolate(new, scale_factor=float(CELL // _NOISE_CELL))
 
     def _looks(self, inputs: FrameInputs) -> Tensor:
         """Return the generator's look. A training clip keeps that of its first real frame, without some of the classes."""
@@ -226,6 +226,14 @@ class UnetModel(Vid2Vid):
             return output.extras["comparison"].generator_losses(step.between(step.stage.adversarial) if is_adversarial else None)
         comparison: Comparison = output.extras["comparison"]
         return comparison.image_discriminator_losses() if "image" in phase.name else comparison.temporal_discriminator_losses()
+
+
+def _moved_past(inputs: FrameInputs, flow: Tensor, is_usable: Tensor, cell: int) -> Past:
+    """Move the features of the previous frame, whose cells have so many pixels."""
+    flow = F.avg_pool2d(flow, cell) / cell
+    features, variance = sample(inputs.memory["features"], sampling_grid(flow), "bicubic"), warp(inputs.memory["variance"], flow)
+    kept = _KEPT_FEATURES * F.avg_pool2d(is_usable, cell) * (variance > _NO_VARIANCE)  # a given first frame leaves no features
+    return Past(features, kept, (1 - kept).square() + kept.square() * variance)
 
 
 def _taught_flow(training: Training) -> Tensor:

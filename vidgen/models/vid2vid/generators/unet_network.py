@@ -34,13 +34,11 @@ class Past(NamedTuple):
     """What the U-Net gets of earlier frames, at a quarter of its size, and moved to where their surfaces are now.
 
     Attributes:
-        noise: [N,NOISE_CHANNELS,h,w].
         kept: [N,1,h,w], the share of the blend that these `features` [N,C,h,w] get.
         variance: [N,1,h,w], that of the blend if the features of all frames were independent, with a variance of 1.
     """
 
     features: Tensor
-    noise: Tensor
     kept: Tensor
     variance: Tensor
 
@@ -145,7 +143,7 @@ class _Writer(nn.Module):
 
 
 class Unet(nn.Module):
-    """Draws a frame from its labels, its look and its `Past`."""
+    """Draws a frame from its labels, its look, noise of a quarter of its size, and its `Past`."""
 
     def __init__(self, num_labels: int, channels: Sequence[int]) -> None:
         super().__init__()
@@ -164,7 +162,9 @@ class Unet(nn.Module):
         self.history = _convolution(3, channels[_BLENDED_LEVEL], 1, gain=0.3)
         self.write = _Writer(channels[0], gain=0.1)
 
-    def forward(self, labels: Tensor, looks: Tensor, place: Tensor | None, past: Past) -> tuple[Tensor, Tensor, Tensor]:
+    def forward(
+        self, labels: Tensor, looks: Tensor, place: Tensor | None, noise: Tensor, past: Past
+    ) -> tuple[Tensor, Tensor, Tensor]:
         """Return the channels of `Layers`, the features that they were made of, and the blend. `place` is that of a `Condition`."""
         look = painted(looks, labels)
         skips = [self.read(labels, look, coordinates(look, place))]
@@ -172,8 +172,8 @@ class Unet(nn.Module):
             skips.append(encode(down(_activated(skips[-1]))))
         x, shares = self.attend(skips.pop()), class_shares(labels, looks.shape[1])
         for level in range(len(skips), 0, -1):
-            noise, level_shares = (F.avg_pool2d(each, 2 ** (level - 1)) for each in (past.noise, shares))
-            x = self.style[level - 1](x, _normed(noise), level_shares, looks)
+            level_noise, level_shares = (F.avg_pool2d(each, 2 ** (level - 1)) for each in (noise, shares))
+            x = self.style[level - 1](x, _normed(level_noise), level_shares, looks)
             if level == _BLENDED_LEVEL:
                 disagreement = past.kept * (x.detach() - past.features).abs().mean(1, keepdim=True)
                 blend = torch.lerp(x.float(), past.features, past.kept)
@@ -231,9 +231,11 @@ class UnetGenerator(nn.Module):
         self.register_buffer("look", torch.zeros(1, num_labels, LOOK_CHANNELS))
         self.register_buffer("noise", torch.randn(NOISE_CHANNELS, noise_side, noise_side))
 
-    def forward(self, labels: Tensor, looks: Tensor, place: Tensor | None, past: Past, *, enhances: bool) -> tuple[Layers, Tensor]:
+    def forward(
+        self, labels: Tensor, looks: Tensor, place: Tensor | None, noise: Tensor, past: Past, *, enhances: bool
+    ) -> tuple[Layers, Tensor]:
         """Draw ids [N,H,W]. Also returns the features for the next frame's `Past`."""
-        drawn, features, blend = self.unet(labels[:, ::2, ::2] if enhances else labels, looks, place, past)
+        drawn, features, blend = self.unet(labels[:, ::2, ::2] if enhances else labels, looks, place, noise, past)
         if enhances and self.enhancer is not None:
             drawn = self.enhancer(labels, drawn, features)
         return Layers(*drawn.split(_LAYER_CHANNELS, dim=1)), blend

@@ -154,6 +154,9 @@ def write_inputs(data: Path, size: str, folder: Path) -> dict[str, Any]:
 
 def time_job(file: Path, route: str, body: dict[str, Any]) -> float:
     """Return the CPU seconds of the second of two such jobs in one studio."""
+    from vidgen.system.tuning import tune_process
+
+    tune_process()  # as the command does, before it imports torch
     from vidgen.app.pages.server import Server
     from vidgen.app.studio.app import create_app
 

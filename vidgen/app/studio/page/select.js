@@ -14,7 +14,17 @@ const REST_MS = 400; // on a frame, before it is prepared for clicks
 let resting;
 
 const outline = (json) => ask(route(`outlines/${state.frame}`), { method: "POST", json });
-const prepare = coalesced(() => state.mode === select && tools.tool === "select" && busy("Preparing the frame", outline({})));
+
+// Work that nobody has asked for. Its failure is no news on another screen.
+const inBackground = (action) => coalesced(async () => {
+  try {
+    await action();
+  } catch (error) {
+    if (state.mode === select) throw error;
+  }
+});
+
+const prepare = inBackground(() => state.mode === select && tools.tool === "select" && busy("Preparing the frame", outline({})));
 
 // Clicks refine one outline until something else is painted. They are kept with its step of the history, so Undo takes one back.
 function lastPrompt() {
@@ -58,7 +68,7 @@ const gesture = {
   },
 };
 
-const lookForDrive = coalesced(async () => {
+const lookForDrive = inBackground(async () => {
   const { project } = state;
   if (!project || project.is_drive !== null || project.frames < 2) return;
   Object.assign(project, await post(route("drive")));

@@ -102,10 +102,11 @@ class UnetModel(Vid2Vid):
             return Drawing(inputs.previous, motion.flow, extras={"foreground": motion.foreground, "camera": motion.camera})
 
         # The past is of no use where it shows another class.
-        flow, shrink = network.flow(window).flow if training is None else _taught_flow(training), self._shrink(labels.shape[-2])
+        flow = network.flow(window).flow if training is None else _taught_flow(training)
         known = (in_frame(flow) if inputs.raw_only is None else in_frame(flow) & ~inputs.raw_only).float()
         changed = known * (warp_nearest(window[:, :1].float(), flow) != labels[:, None])
         is_usable = known * (1 - 2 * averaged(changed)).clamp(min=0)
+        shrink = self._shrink(labels.shape[-2])
         looks, noise = self._looks(inputs), self._moved_noise(inputs, flow, known, shrink)
         past = _moved_past(inputs, flow, is_usable, CELL * shrink)
 
@@ -139,7 +140,8 @@ class UnetModel(Vid2Vid):
             new = tiled_noise(self.network.noise, cells, (down, right))
         else:
             new = torch.randn(len(cells), NOISE_CHANNELS, *cells.shape[2:], device=cells.device)
-        moved, kept = warp_nearest(inputs.memory["noise"], F.avg_pool2d(flow, cell) / cell), _KEPT_NOISE * F.avg_pool2d(known, cell)
+        moved = warp_nearest(inputs.memory["noise"], F.avg_pool2d(flow, cell) / cell)
+        kept = _KEPT_NOISE * F.avg_pool2d(known, cell)
         return kept * moved + (1 - kept.square()).sqrt() * F.interpolate(new, scale_factor=float(CELL // _NOISE_CELL))
 
     def _looks(self, inputs: FrameInputs) -> Tensor:

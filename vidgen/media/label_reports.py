@@ -95,7 +95,7 @@ def are_maps_of(maps: Path, location: Path, clip: FrameSource) -> bool:
         return False
     raise InputError(
         f"{clip.name}: is newer than its label maps {paths.display(maps)}, which may show an earlier version of it",
-        hint="if they still fit, name them after the clip; otherwise delete them",
+        hint="if they still fit, give their file as the argument after the clip; otherwise delete them",
     )
 
 

@@ -25,7 +25,7 @@ _MAX_DRIVES = 10_000
 class GenerateDrive(Task):
     """Generate the label and instance maps of a drive.
 
-    It has vehicles, people, cyclists, signs and lights, in the colors of Cityscapes. 'vidgen translate street' makes a video of it.
+    It has vehicles, people, cyclists, signs and lights, in Cityscapes' colors. 'vidgen translate street-hd' makes a video of it.
     """
 
     examples = "vidgen data drive -o bends.mkv --road bends --seconds 1 --size 256x128"

@@ -21,8 +21,8 @@ class Export(Conditioning):
     """Export one step of a model to run without vidgen.
 
     The graph takes the inputs of one frame (labels as ids), its noise and the recurrent state, and returns the frame and the next
-    state, for any height and width. It is compared with PyTorch before the file is written. A JSON card in its metadata describes
-    all inputs.
+    state. Its size is free, except for street-hd and models of a single image. It is compared with PyTorch before the file is
+    written. A JSON card in its metadata describes all inputs.
     """
 
     examples = (

@@ -40,8 +40,8 @@ test-newest: ## run tests with the newest release of each dependency
 fuzz: .venv/.ready ## give damaged files to every reader, for SECONDS=60
 	.venv/bin/python -m tests.fuzz --seconds $(or $(SECONDS),60)
 
-mutants: .venv/.ready ## change lines one by one, and see whether a test notices; ROOMS="flow/warp.py ..."
-	.venv/bin/python tools/stress/mutants.py $(ROOMS)
+mutants: .venv/.ready ## change lines one by one, and see whether a test notices; FILES="flow/warp.py ..."
+	.venv/bin/python tools/stress/mutants.py $(FILES)
 
 kill: .venv/.ready ## end trainings, translations and evaluations at random moments, RUNS=100 times
 	.venv/bin/python tools/stress/kill.py --runs $(or $(RUNS),100)

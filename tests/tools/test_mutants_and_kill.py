@@ -10,7 +10,7 @@ import pytest
 
 from tests.conftest import REPOSITORY
 from tests.fuzz.mutations import mutated
-from tools.stress.mutants import ROOMS, mutants_of
+from tools.stress.mutants import TESTS_OF, mutants_of
 
 
 @pytest.mark.long
@@ -31,7 +31,7 @@ def test_every_change_of_a_line_is_one_valid_change() -> None:
 
 
 def test_the_rooms_and_their_tests_exist() -> None:
-    for file, tests in ROOMS.items():
+    for file, tests in TESTS_OF.items():
         assert (REPOSITORY / file).is_file()
         for name in tests:
             assert (REPOSITORY / "tests" / f"{name}.py").is_file()

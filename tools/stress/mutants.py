@@ -1,6 +1,6 @@
-"""Change one line of the code at a time, and see whether the tests of its room notice.
+"""Change one line of the code at a time, and see whether its tests notice.
 
-    python tools/stress/mutants.py                                   # 8 changes in each room
+    python tools/stress/mutants.py                                   # 8 changes in each file
     python tools/stress/mutants.py flow/warp.py --sample 50          # in one file
     python tools/stress/mutants.py vidgen/training/loop.py --all --show
     python tools/stress/mutants.py --table                           # all results so far
@@ -33,7 +33,7 @@ from pathlib import Path
 import click
 
 REPOSITORY = Path(__file__).resolve().parents[2]
-ROOMS: dict[str, tuple[str, ...]] = {
+TESTS_OF: dict[str, tuple[str, ...]] = {
     "flow/warp.py": ("flow/test_warp",),
     "vidgen/models/networks/losses.py": ("models/networks/test_losses", "models/translators/test_loss_values"),
     "vidgen/models/networks/patches.py": ("models/networks/test_patches",),
@@ -336,22 +336,22 @@ def _known() -> list[dict[str, object]]:
     return [json.loads(line) for line in RESULTS.read_text(encoding="utf-8").splitlines()]
 
 
-def _current(rooms: Sequence[str]) -> list[dict[str, object]]:
+def _current(names: Sequence[str]) -> list[dict[str, object]]:
     """Saved results for these files that are still valid."""
-    keys = {file: _key(file, ROOMS[file]) for file in rooms}
+    keys = {file: _key(file, TESTS_OF[file]) for file in names}
     return [row for row in _known() if row["file"] in keys and row["key"] == keys[str(row["file"])]]
 
 
 @click.command(help=__doc__)
-@click.argument("rooms", nargs=-1, type=click.Choice(list(ROOMS)))
+@click.argument("names", nargs=-1, type=click.Choice(list(TESTS_OF)))
 @click.option("--sample", type=click.IntRange(1), default=8, show_default=True, help="Number of random changes per file.")
 @click.option("--all", "everything", is_flag=True, help="Try all changes to each file.")
 @click.option("--seed", default=0, show_default=True, help="Seed of the random changes.")
 @click.option("--table", is_flag=True, help="Only show saved results.")
 @click.option("--show", is_flag=True, help="List the changes instead of trying them.")
-def main(rooms: tuple[str, ...], sample: int, everything: bool, seed: int, table: bool, show: bool) -> None:
+def main(names: tuple[str, ...], sample: int, everything: bool, seed: int, table: bool, show: bool) -> None:
     """Try changes, and report which of them the tests notice."""
-    files = rooms or tuple(ROOMS)
+    files = names or tuple(TESTS_OF)
     if not table:
         chosen = {file: mutants_of(file, None if everything else sample, seed) for file in files}
         if show:
@@ -380,12 +380,12 @@ def _try_all(chosen: dict[str, list[Mutant]]) -> None:
             if not left:
                 continue
             began = time.monotonic()
-            if place.survives(file, None, ROOMS[file], 1200) != "survived":
-                raise click.ClickException(f"{file}: its tests {', '.join(ROOMS[file])} fail without any change")
+            if place.survives(file, None, TESTS_OF[file], 1200) != "survived":
+                raise click.ClickException(f"{file}: its tests {', '.join(TESTS_OF[file])} fail without any change")
             limit = 20 + 4 * (time.monotonic() - began)
             for mutant in left:
-                outcome = place.survives(file, mutant.source, ROOMS[file], limit)
-                row = {**asdict(mutant), "outcome": outcome, "key": _key(file, ROOMS[file])}
+                outcome = place.survives(file, mutant.source, TESTS_OF[file], limit)
+                row = {**asdict(mutant), "outcome": outcome, "key": _key(file, TESTS_OF[file])}
                 del row["source"]
                 results.write(json.dumps(row) + "\n")
                 results.flush()

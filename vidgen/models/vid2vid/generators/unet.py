@@ -43,7 +43,7 @@ _LARGEST_SIZE = (512, 1024)
 _NOISE_CELL = 2
 _NOISE_STEP = (23, 37)
 """Each frame adds another part of the tile of noise."""
-_KEPT_NOISE, _KEPT_FEATURES, _LEAST_MASK = 0.97, 0.8, 0.25
+_KEPT_NOISE, _KEPT_FEATURES, _LEAST_MASK = 0.97, 0.5, 0.25
 """How much of its past each frame keeps at most, and how much of a pixel it redraws at least."""
 _NO_VARIANCE = 0.01
 _LARGEST_LOGIT, _LOGIT_EXCESS_SHARE = 3.0, 0.02

@@ -3,6 +3,7 @@
 import hashlib
 from pathlib import Path
 
+import cv2
 import numpy as np
 import pytest
 import torch
@@ -122,6 +123,22 @@ def test_crops_and_mirrored_clips_share_the_cached_flow_of_the_whole_frame(root:
     seen = [batch(source, step) for step in range(12)]
     assert engine.num_pairs == len(list((tmp_path / "cache").iterdir())) <= 18
     assert all(one.flow is not None and one.flow.shape[-2:] == (16, 24) for one in seen)
+
+
+@pytest.mark.parametrize("cutting", [{"enlarge": 1.5}, {"enlarge": 1.5, "crop_width": 48, "crop_height": 32}])
+def test_the_flow_of_a_pair_is_estimated_once_and_follows_zoom_and_mirror(tmp_path: Path, cutting: dict) -> None:
+    texture = cv2.resize(np.random.default_rng(0).integers(0, 256, (16, 32, 3), np.uint8), (128, 64))
+    for number in range(8):
+        write_png(tmp_path / f"images/pan/{number}.png", texture[:, 3 * number : 3 * number + 96])
+        write_png(tmp_path / f"labels/pan/{number}.png", np.zeros((64, 96), np.uint8))
+    engine = Counting()
+    source = clips(tmp_path, engine, **cutting)
+    seen = [batch(source, step) for step in range(16)]
+    assert engine.num_pairs == 7
+    speeds = [float(one.flow[0, 1:, 0].median()) for one in seen]
+    assert min(speeds) < -3.5
+    assert max(speeds) > 3.5
+    assert min(one.confidence[0, 1:].mean() for one in seen) > 0.85
 
 
 # -- files -----------------------------------------------------------------------------------------------------------------

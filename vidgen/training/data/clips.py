@@ -7,6 +7,7 @@ one frame, paired by name, or contains the image and its condition side by side.
 
 import functools
 import itertools
+import math
 import threading
 from collections import OrderedDict
 from collections.abc import Callable, Iterable
@@ -17,7 +18,7 @@ import torch
 from torch import Tensor
 
 from flow.engines import create_engine
-from flow.warp import warp
+from flow.warp import resize_flow, warp
 from vidgen.errors import ConfigError, InputError
 from vidgen.media.imaging import lines, pixels
 from vidgen.media.imaging.edge_maps import EdgeMapOptions, edge_map
@@ -41,6 +42,8 @@ from vidgen.types import Batch, Condition, FlowEstimator, Size, Stage
 
 CONFIDENCE_THRESHOLD = 0.02
 """Reference flow is trusted where the squared difference of frame and warped predecessor, summed over channels, is below this."""
+_MOST_KEPT_FLOW_PIXELS = 1 << 27
+"""They take 512 MB. With more, the flow of a crop is cheaper than that of a whole frame which is forgotten before its next use."""
 
 
 @dataclass(frozen=True)
@@ -461,7 +464,7 @@ class Clips:
         return None if whole is None else cut.of_map(whole[0])
 
     def _flow_into_previous(self, cut: Cut, index: int, current: Tensor, previous: Tensor) -> Tensor:
-        """Flow [1,2,H,W] of clip frame `index`; computed for the whole frame and then cropped if it can be reused."""
+        """Flow [1,2,H,W] of clip frame `index`. If it can be kept, it is computed once for the whole frame, and then cut."""
         assert self._flow is not None
         numbers = cut.frames[index], cut.frames[index - 1]
         if isinstance(self._flow, FlowFiles):
@@ -470,12 +473,27 @@ class Clips:
             owner = self.sequences[cut.sequence]
             later, earlier = (owner.first + number for number in numbers)
             whole = self._flow.between(owner.name, later, earlier, cut.load_size)
-        elif isinstance(self._flow, CachedFlow) and cut.positions is None and cut.load_size == self._sizes[cut.sequence]:
-            images = (self._loaded(cut.sequence, number, cut.load_size)["target"] for number in numbers)
-            whole = self._flow(*(torch.from_numpy(pixels.normalize(image))[None] for image in images))
+        elif self._keeps_flow and cut.positions is None:
+            whole = resize_flow(self._kept_flow(self._flow, cut.sequence, numbers), cut.load_size)
         else:
             return self._flow(current, previous)
         return cut.of_flow(whole)
+
+    @functools.cached_property
+    def _keeps_flow(self) -> bool:
+        """Whether clips are cut in many ways from frames whose flow has room, on disk or in memory."""
+        num_pixels = sum(each.num_frames * math.prod(size) for each, size in zip(self.sequences, self._sizes, strict=True))
+        has_room = num_pixels * self.settings.max_frame_step <= _MOST_KEPT_FLOW_PIXELS
+        return isinstance(self._flow, CachedFlow) or (has_room and (self._crops or self.settings.enlarge > 1))
+
+    def _kept_flow(self, estimate: FlowEstimator, sequence: int, numbers: tuple[int, int]) -> Tensor:
+        """Flow [1,2,H,W] of a whole frame into an earlier one, at the size of their sequence."""
+
+        def make() -> dict[str, np.ndarray]:
+            images = (self._loaded(sequence, number, self._sizes[sequence])["target"] for number in numbers)
+            return {"flow": estimate(*(torch.from_numpy(pixels.normalize(image))[None] for image in images)).half().numpy()}
+
+        return torch.from_numpy(self._cache.get(("whole flow", sequence, numbers), make)["flow"]).float()
 
 
 def _under(real: Batch, shown: Batch) -> Batch:

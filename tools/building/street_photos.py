@@ -2,15 +2,21 @@
 
     python tools/building/street_photos.py SOURCES -o data/street-photos
 
-SOURCES holds these public data sets. The generator learns only from the first group, and its weights take their terms:
+SOURCES holds these folders of GitHub repositories. The generator learns only from the first group, and its weights take their
+terms, which the data set's credits.txt names:
 
-    mapillary/     photos named by their ids, in folders nyc, tokyo and istanbul (Mapillary's contributors, CC BY-SA 4.0)
-    berlin/        Mapillary's photos of Berlin, in any folders (the same)
-    pandaset/      a folder of frames for each camera (Scale AI and Hesai, CC BY 4.0 with further terms)
-    jaad/          clips (Rasouli, Kotseruba and Tsotsos, CC BY 4.0)
-    drive.ai/      the stills of the Drive.ai Sample Dataset (CC BY 4.0)
+    mapillary/     dataset/ of selintoker/GeoGuesserAI at 846b0393
+    berlin/        VPR_datasets/Berlin_datasets/ of Harbourr/VisualPlaceRecognitionDatasets at 72b86b9a
+    pandaset/      test/data/002/camera/ of scaleapi/pandaset-devkit at 9102b4db
+    jaad/          clips of JAAD
+    drive.ai/      the stills of the Drive.ai Sample Dataset
 
-    cityscapes/, kitti/, camvid/, comma10k/    as downloaded; they teach the segmenter, so the first group is model-labelled
+The second group teaches the segmenter, so the first one is model-labelled:
+
+    cityscapes/    leftImg8bit/train/ and gtFine/train/ of Cityscapes
+    kitti/         training/ of KITTI's semantic set
+    camvid/        CamVid in the layout of SegNet, with folders such as train and trainannot
+    comma10k/      imgs/ and masks/ of comma10k
 
 It takes about an hour on one core, mostly for DINOv2, which runs on a GPU if there is one. The same command resumes.
 """
@@ -61,6 +67,18 @@ _LEAST_ROAD, _MOST_HOOD = 0.04, 0.15
 _TOWN = ("building", "sidewalk", "car", "person")
 _LEAST_TOWN = 0.06
 """The share of a still that shows these classes. Without a limit, half of the data would be motorways."""
+
+_CREDITS = """\
+The model street-photos learned from these photos and clips, cropped and reduced. A model labelled them.
+
+Photos of Mapillary's contributors (https://www.mapillary.com), CC BY-SA 4.0 (https://creativecommons.org/licenses/by-sa/4.0/).
+  The photo mapillary-ID is at https://www.mapillary.com/app/?pKey=ID. Those of Berlin have their names in the Berlin data sets of
+  https://github.com/Harbourr/VisualPlaceRecognitionDatasets. Neither source names the photographers.
+PandaSet, by Scale AI and Hesai (https://github.com/scaleapi/pandaset-devkit), CC BY 4.0 with the further terms of its license.
+JAAD, by Rasouli, Kotseruba and Tsotsos, York University, CC BY 4.0 (https://creativecommons.org/licenses/by/4.0/).
+The Drive.ai Sample Dataset, by drive.ai, CC BY 4.0.
+
+"""
 
 
 # -- collecting -------------------------------------------------------------------------------------------------------------------
@@ -159,7 +177,7 @@ def _shows_a_street(ids: np.ndarray) -> bool:
 
 
 def label(out: Path, segmenter: Segmenter) -> None:
-    """Write `labels` and their table, and remove the stills that show no town street."""
+    """Write `labels`, their table and the credits, and remove the stills that show no town street."""
     photos = sorted((out / "images").glob("*/*.webp"))
     for photo in progress.follow(photos, "labeling", len(photos)):
         if (file := out / "labels" / photo.parent.name / f"{photo.stem}.png").exists():
@@ -169,6 +187,8 @@ def label(out: Path, segmenter: Segmenter) -> None:
             write_png(file, _DRAWN_IDS[ids])
         else:
             shutil.rmtree(photo.parent)
+    names = sorted(f"{folder.name}\n" for folder in (out / "images").iterdir())
+    durable.write_text(out / "credits.txt", _CREDITS + "".join(names))
     colors = dict(zip(labels.named("cityscapes").names, labels.named("cityscapes").to_dict()["colors"], strict=True))
     colors["ego vehicle"] = [60, 60, 90]
     table = {"names": _DRAWN, "colors": [colors[name] for name in _DRAWN], "values": list(range(len(_DRAWN))), "ignore": [255]}

@@ -1,5 +1,5 @@
-# vidgen train configs/vid2vid/street_clip.yaml --set data.root=data/drive --init runs/street_photos
-# Your own labeled streets in ten CPU minutes, from the weights of street_photos.yaml. `--init` chooses it, with sizes for the data.
+# vidgen train configs/vid2vid/street_clip.yaml --set data.root=data/drive
+# Your own labeled streets in ten CPU minutes, from the included street-photos. `--init` chooses it, with sizes for the data.
 model:
   kind: vid2vid
   num_input_frames: 2
@@ -38,6 +38,7 @@ data:
   flip: false
   num_held_out: 8
 train:
+  init: street-photos
   optimizer: muon
   muon_momentum: 0.8
   steps_per_epoch: 1

@@ -1,5 +1,5 @@
-# vidgen train configs/vid2vid/street_clip_gpu.yaml --set data.root=data/drive --init runs/street_photos
-# Your own labeled streets on a GPU, from the weights of street_photos.yaml. `--init` chooses it, with a batch for the GPU's memory.
+# vidgen train configs/vid2vid/street_clip_gpu.yaml --set data.root=data/drive
+# Your own labeled streets on a GPU, from the included street-photos. `--init` chooses it, with a batch for the GPU's memory.
 extends: vid2vid/street_photos_gpu
 model:
   generator: {looks: data, flow_epochs: 30}
@@ -22,5 +22,6 @@ data:
   enlarge: 1.25
   num_held_out: 8
 train:
+  init: street-photos
   sample_every_steps: 25
   checkpoint_every_steps: 25

@@ -1,6 +1,7 @@
 # vidgen train configs/vid2vid/street_photos.yaml --set data.root=data/street-photos
-# Starting weights for labeled streets, from the data set that tools/building/street_photos.py makes. It learns from 200,000 crops of
-# 256x128, which takes about 20 CPU hours. --devices 2 shares them between two cores. The same command resumes, also on a GPU.
+# Trains the included model street-photos, on the data set that tools/building/street_photos.py makes. It learns from 200,000
+# crops of 256x128, which takes 10 to 30 CPU hours. --devices 2 shares them between two cores. The same command resumes,
+# also on a GPU.
 model:
   kind: vid2vid
   num_input_frames: 2

@@ -1,4 +1,4 @@
-# vidgen train configs/vid2vid/street_photos_gpu.yaml --set data.root=data/street-photos --init runs/street_photos
+# vidgen train configs/vid2vid/street_photos_gpu.yaml --set data.root=data/street-photos --init street-photos
 # Goes on from the weights of street_photos.yaml, with whole frames and larger discriminators. It needs a GPU.
 extends: vid2vid/street_photos
 model:

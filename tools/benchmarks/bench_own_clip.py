@@ -1,6 +1,6 @@
 """The vid2vid that users train on a labeled clip, on later frames of that clip, beside a per-frame generator and without its parts.
 
-    python tools/benchmarks/bench_own_clip.py WORK --data DATA --before CHECKOUT --unet RUN
+    python tools/benchmarks/bench_own_clip.py WORK --data DATA --before CHECKOUT
 
 WORK keeps clips, runs and scores, so the same command resumes. Each training takes about ten minutes on one thread, times --length,
 and there are up to eight for each clip. Nothing is pasted from stored footage. The cockatoo is set aside: do not tune on it.
@@ -177,7 +177,7 @@ class Clip:
         if not done.exists():
             sets = [f"train.stretch={self.options.length}", "train.sample_every_steps=0", *TRAININGS[training]]
             arguments = ["train", self.split / "learned", "-o", run, "--threads", 1, *(f"--set={each}" for each in sets)]
-            arguments += ["--init", self.options.unet] if training.startswith(UNET) else []
+            arguments += ["--init", self.options.unet or "street-photos"] if training.startswith(UNET) else []
             started = os.times().children_user
             _vidgen(*arguments, checkout=self.options.before if training == BEFORE else REPOSITORY)
             durable.write_json(done, {"cpu_seconds_of_last_call": round(os.times().children_user - started)})
@@ -231,7 +231,7 @@ def main() -> None:
     )
     parser.add_argument("--before", type=Path, help="a checkout of an earlier version, to train with as well")
     parser.add_argument(
-        "--unet", type=lambda text: Path(text).resolve(), help="a run of vid2vid/street_photos, to fine-tune as well"
+        "--unet", type=lambda text: Path(text).resolve(), help="a run of vid2vid/street_photos, in place of the included weights"
     )
     parser.add_argument("--length", type=float, default=1.0, help="factor on the steps of every training")
     parser.add_argument("--clips", nargs="+", choices=CLIPS, default=CLIPS)
@@ -239,7 +239,6 @@ def main() -> None:
     options = parser.parse_args()
     limit_threads(1)
     trainings = set(options.trainings) - (set() if options.before else {BEFORE})
-    trainings = {name for name in trainings if options.unet or not name.startswith(UNET)}
     for name in options.clips:
         clip = Clip(name, options.work.resolve() / f"{name}-{options.length:g}", options)
         for line in clip.table([row for row in ROWS if ROWS[row].training in trainings]):

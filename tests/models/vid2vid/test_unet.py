@@ -3,10 +3,12 @@
 import weakref
 from dataclasses import replace
 
+import numpy as np
 import pytest
 import torch
 from torch.nn import functional as F
 
+import vidgen
 from vidgen.models.networks.features import Vgg16Features
 from vidgen.models.vid2vid.blocks.looks import class_shares, looks_of, mean_look, painted
 from vidgen.models.vid2vid.kinds import build, stages
@@ -197,3 +199,17 @@ def test_the_features_of_a_frame_are_freed_with_its_output_and_wait_for_no_colle
     comparison = weakref.ref(output.extras["comparison"])
     del output
     assert comparison() is None
+
+
+def test_the_included_weights_know_the_colors_of_streets_and_keep_them():
+    model = vidgen.load("street-photos", device="cpu")
+    sky, trees, road = (model.table.names.index(name) for name in ("sky", "vegetation", "road"))
+    labels = np.full((96, 192), sky, np.uint8)
+    labels[16:, :64], labels[64:] = trees, road
+    session = model.session(labels.shape)
+    first, *_, last = (session.step(labels) for _ in range(12))
+    for frame in (first, last):
+        above, beside, below = (frame[labels == label].mean(0) for label in (sky, trees, road))
+        assert above[2] > above[0] + 10
+        assert beside[1] > beside[2] + 5
+        assert above.mean() > below.mean() + 40

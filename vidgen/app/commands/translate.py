@@ -92,8 +92,8 @@ class Translate(Conditioning, Styles, Consent, Cut, Compute, ClipTask):
     [default: next to the input; for a run folder, in its results/]"""
     open_: Open = False
     like: Annotated[tuple[Source, ...], Option("DRIVE", several="all")] = ()
-    """For the model street: copy the buildings, weather and light of this drive, or folder of photos; repeatable. A model of the
-    recipe street_photos takes their colors."""
+    """For the model street: copy the buildings, weather and light of this drive, or folder of photos; repeatable. The model
+    street-photos takes their colors."""
     frames: Annotated[Source | None, Option("DRIVE", several="each")] = None
     """For the model street: keep this drive, which the label maps show, and change its weather, light and look."""
     light: DaylightName | None = None

@@ -295,6 +295,20 @@ def test_a_signal_finishes_the_step_saves_and_says_how_to_go_on(
     assert "--resume" in text
 
 
+@pytest.mark.long
+def test_a_signal_ends_two_processes_without_a_traceback(quick_config: Path, tmp_path: Path) -> None:
+    folder, sets = tmp_path / "run", ["--set", "train.batch_size=2", "--set", "train.steps_per_epoch=4000"]
+    command = [sys.executable, "-m", "vidgen", "train", str(quick_config), "-o", str(folder), *sets, "--devices", "2"]
+    process = subprocess.Popen(command, env=_environment(), cwd=REPOSITORY, stderr=subprocess.PIPE, text=True)
+    while not _log_lines(folder) and process.poll() is None:
+        time.sleep(0.01)
+    process.terminate()
+    _, said = process.communicate(timeout=120)
+    assert process.returncode == 143, said
+    assert "Traceback" not in said
+    assert (folder / "checkpoints" / f"step-{_log_lines(folder):07d}").is_dir()
+
+
 def test_a_second_run_in_one_folder_is_refused(quick_config: Path, tmp_path: Path) -> None:
     with run.Folder(tmp_path / "run").locked(), pytest.raises(BusyError, match=r"another training is running here \(process \d+\)"):
         train(quick_config, tmp_path / "run", steps=1)

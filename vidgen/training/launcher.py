@@ -5,6 +5,7 @@ import signal
 import sys
 
 from torch.distributed import run
+from torch.distributed.elastic.multiprocessing import SignalException
 from torch.distributed.elastic.multiprocessing.errors import ChildFailedError
 
 
@@ -20,6 +21,8 @@ def main() -> int:
             reason = "; the system does that when memory runs out" if name == "SIGKILL" else ""
             print(f"process {failure.local_rank} was killed by {name}{reason}", file=sys.stderr)
         return 1
+    except SignalException as error:  # it has passed the signal on, and waited for the processes
+        return 128 + error.sigval
     return 0
 
 

@@ -203,14 +203,18 @@ def _workers(launcher: int) -> list[int]:
     return sorted(found)
 
 
+def _start_two_processes(config: Path, folder: Path, *sets: str) -> subprocess.Popen[str]:
+    options = [f"--set={each}" for each in ("train.batch_size=2", *sets)]
+    command = [sys.executable, "-m", "vidgen", "train", str(config), "-o", str(folder), *options, "--devices", "2"]
+    return subprocess.Popen(command, env=_environment(), cwd=REPOSITORY, stderr=subprocess.PIPE, text=True)
+
+
 @pytest.mark.slow
 @pytest.mark.skipif(not Path("/proc/self/task").is_dir(), reason="processes are found in /proc")
 @pytest.mark.parametrize("rank", [0, 1])
 def test_two_processes_of_which_one_is_killed_go_on_to_the_same_bits(quick_config: Path, tmp_path: Path, rank: int) -> None:
     def start(folder: Path) -> subprocess.Popen[str]:
-        sets = ["--set", "train.batch_size=2", "--set", "train.steps_per_epoch=40", "--set", "train.checkpoint_every_steps=20"]
-        command = [sys.executable, "-m", "vidgen", "train", str(quick_config), "-o", str(folder), *sets, "--devices", "2"]
-        return subprocess.Popen(command, env=_environment(), cwd=REPOSITORY, stderr=subprocess.PIPE, text=True)
+        return _start_two_processes(quick_config, folder, "train.steps_per_epoch=40", "train.checkpoint_every_steps=20")
 
     undisturbed = start(tmp_path / "whole")
     _, said = undisturbed.communicate(timeout=300)
@@ -297,9 +301,8 @@ def test_a_signal_finishes_the_step_saves_and_says_how_to_go_on(
 
 @pytest.mark.long
 def test_a_signal_ends_two_processes_without_a_traceback(quick_config: Path, tmp_path: Path) -> None:
-    folder, sets = tmp_path / "run", ["--set", "train.batch_size=2", "--set", "train.steps_per_epoch=4000"]
-    command = [sys.executable, "-m", "vidgen", "train", str(quick_config), "-o", str(folder), *sets, "--devices", "2"]
-    process = subprocess.Popen(command, env=_environment(), cwd=REPOSITORY, stderr=subprocess.PIPE, text=True)
+    folder = tmp_path / "run"
+    process = _start_two_processes(quick_config, folder, "train.steps_per_epoch=4000")
     while not _log_lines(folder) and process.poll() is None:
         time.sleep(0.01)
     process.terminate()

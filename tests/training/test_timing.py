@@ -25,6 +25,15 @@ def test_each_kind_of_stage_has_its_own_price_before_it_was_seen_too() -> None:
     assert pace.seconds((FRAMES, CLIPS), 120, 130) == pytest.approx(10 * 10)
 
 
+def test_a_stage_that_was_not_seen_costs_as_much_as_the_most_similar_one() -> None:
+    pace, flow = Pace(), replace(CLIPS, learning="flow", adversarial=(0.0, 0.0))
+    quiet = replace(CLIPS, clip_frames=4, adversarial=(0.0, 0.0))
+    pace.note(flow, 1.0, 1.0)
+    pace.note(quiet, 5.0, 5.0)
+    assert pace.seconds_per_step(replace(quiet, adversarial=(1.0, 1.0))) == pytest.approx(5)
+    assert pace.seconds_per_step(replace(flow, clip_frames=16)) == pytest.approx(2)
+
+
 def test_a_machine_that_others_use_too_takes_longer_until_they_are_gone() -> None:
     pace = Pace()
     for _ in range(20):

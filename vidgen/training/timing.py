@@ -7,6 +7,7 @@ hardly changes, and the ratio between CPU time and elapsed time is measured cont
 import copy
 import logging
 import math
+import operator
 import statistics
 import time
 from collections import deque
@@ -128,10 +129,13 @@ class Pace:
         return total
 
     def _price(self, stage: Stage) -> float:
+        """The price of the stage's kind, or else that of the most similar one, for as much work."""
         if self.knows(stage):
             return statistics.median(self._seen[_kind(stage)].prices)
-        prices = sum(statistics.median(seen.prices) for seen in self._seen.values())
-        return self._work(stage) * prices / sum(seen.work for seen in self._seen.values()) if self._seen else 0.0
+        if not self._seen:
+            return 0.0
+        nearest = self._seen[max(self._seen, key=lambda kind: sum(map(operator.eq, kind, _kind(stage), strict=True)))]
+        return statistics.median(nearest.prices) * self._work(stage) / nearest.work
 
 
 class Clock:
@@ -194,7 +198,7 @@ def measure(
     """
     pace = Pace()
     deadline = time.monotonic() + seconds
-    for stage in stages:
+    for stage in _in_order_of_measuring(stages):
         if pace.knows(stage) or (pace.seconds_per_step(stage) and time.monotonic() + pace.seconds_per_step(stage) > deadline):
             continue
         random_state = torch.random.get_rng_state()
@@ -210,6 +214,11 @@ def measure(
     if limit is not None:
         limit.deadline.require(sum(map(pace.seconds_per_step, stages)), _SHORTEST_SCHEDULE)
     return pace
+
+
+def _in_order_of_measuring(stages: Sequence[Stage]) -> list[Stage]:
+    """Return the first stage, whose steps are short, and then the others, from the one that matters most for the duration."""
+    return [*stages[:1], *sorted(stages[1:], key=lambda stage: stage.num_steps * _work(stage), reverse=True)]
 
 
 def _window_watcher(deadline: Deadline, num_stages: int) -> Callable[[int, int], None]:

@@ -183,6 +183,17 @@ def test_other_texture_of_the_same_kind_costs_less_than_a_blur():
     assert other["texture"] < 0.5 * gray["texture"]
 
 
+def test_a_crop_is_not_pulled_to_the_mean_look_of_the_data():
+    config = _config(feature_networks=["vgg16"])
+    model, step = build(config), Step(stages(config, 1)[0])
+    window = _training_batch([[True, False, False]] * 2).windows(1)[0]
+    model.adopt_look([(window.window_target[:, 0] - 0.5, window.condition.labels[:, 0])])
+    with torch.no_grad():
+        perfect = replace(model.rollout(window, step)[0], frames=window.window_target, raw=window.window_target)
+        losses = model.losses(model.generator_phase(step.stage), step, window, perfect, {"vgg16": Vgg16Features()})
+    assert losses["look"] == pytest.approx(0, abs=1e-6)
+
+
 @pytest.mark.parametrize("change", [{"num_input_frames": 3}, {"discriminators": {}}, {"features": {}}])
 def test_settings_that_it_would_ignore_are_refused(change):
     with pytest.raises(ValueError, match=r"generator\.kind: unet"):

@@ -124,7 +124,9 @@ class UnetModel(Vid2Vid):
             saturation = _LOGIT_EXCESS_SHARE * F.relu(logit.abs() - _LARGEST_LOGIT)
             excess = (drawn - image).abs().mean((1, 2, 3)) + saturation.mean((1, 2, 3))
             speed = known * torch.log1p(flow.abs().sum(1, keepdim=True) / shrink) / 2
-            extras |= {"excess": excess, "evidence": torch.cat([known, changed, speed], dim=1), "looks": looks}
+            # The mean look of the data is not that of each crop, such as one of a sunny house.
+            wanted = looks if self.takes_looks else self._looks_of(training.batch.target[:, training.time], labels)
+            extras |= {"excess": excess, "evidence": torch.cat([known, changed, speed], dim=1), "looks": wanted}
         memory = {"looks": looks, "features": features, "noise": noise, "variance": past.variance}
         return Drawing(image, flow, mask, memory=memory, extras=extras)
 

@@ -39,6 +39,7 @@ from vidgen.models.networks.compact_embedding import LabelWindow
 from vidgen.models.runtime import limit_threads
 from vidgen.models.vid2vid.blocks.agreement import agreement
 from vidgen.models.vid2vid.blocks.anchor import color_likeness
+from vidgen.models.vid2vid.blocks.contrast import keeping_contrast
 from vidgen.models.vid2vid.blocks.outline_flow import ROLES, Motion
 from vidgen.models.vid2vid.recurrence import Drawing, FrameInputs
 from vidgen.system import durable
@@ -84,7 +85,8 @@ def _unet_with_constant(share: float, translator: Any) -> None:
 
     def drawn(inputs: FrameInputs) -> Drawing:
         drawing = draw(inputs)
-        return replace(drawing, mask=torch.where(in_frame(drawing.flow), share, 1.0))
+        has_past = in_frame(drawing.flow) if inputs.raw_only is None else in_frame(drawing.flow) & ~inputs.raw_only
+        return keeping_contrast(replace(drawing, mask=torch.where(has_past, share, 1.0)))
 
     translator.draw = drawn
 

@@ -57,7 +57,17 @@ def test_a_frame_blends_what_is_drawn_with_the_warped_past_and_the_first_has_non
     output = _frames(build(_config()), _labels())
     assert output.mask[:, 0].eq(1).all()
     assert 0.05 < output.mask[:, 1:].mean() < 0.95
-    torch.testing.assert_close(output.frames, torch.lerp(output.warped, output.raw, output.mask))
+    torch.testing.assert_close(output.extras["blend"], torch.lerp(output.warped, output.raw, output.mask))
+    torch.testing.assert_close(output.frames[:, 0], output.raw[:, 0])
+
+
+def test_later_frames_are_as_sharp_as_what_is_drawn():
+    model = vidgen.load("street-photos", device="cpu")
+    trees = torch.full((1, 8, 96, 192), model.table.names.index("vegetation"))
+    output = _frames(model.backend.translator, trees)
+    frame, drawn, blend = (float(x[0, -1].diff().abs().mean()) for x in (output.frames, output.raw, output.extras["blend"]))
+    assert blend < 0.95 * drawn
+    assert frame == pytest.approx(drawn, rel=0.03)
 
 
 def test_a_new_object_is_drawn_whole_however_much_the_network_wants_to_keep():

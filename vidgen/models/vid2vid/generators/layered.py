@@ -21,7 +21,7 @@ from vidgen.models.networks.encoding import fold_time
 from vidgen.models.networks.tiled_noise import NoiseShift, draw_noise_shift
 from vidgen.models.networks.warps import warp_bicubic
 from vidgen.models.translators.base import Networks
-from vidgen.models.vid2vid.blocks.contrast import lost_detail
+from vidgen.models.vid2vid.blocks.contrast import keeping_contrast, previous_blend
 from vidgen.models.vid2vid.blocks.occlusion import OcclusionMask, mask_loss
 from vidgen.models.vid2vid.blocks.outline_flow import OutlineFlow, included_weights
 from vidgen.models.vid2vid.explanation import explain_frame
@@ -73,7 +73,7 @@ class LayeredModel(WindowModel):
             return Drawing(network(window, network.fixed_noise(draw_noise_shift()), place))
 
         # Move the previous blend to where its surfaces are now.
-        labels, previous = window.labels[:, -2:], inputs.previous - inputs.memory["detail"]
+        labels, previous = window.labels[:, -2:], previous_blend(inputs)
         motion = network.flow(labels, place)
         flow = motion.flow.detach()
         warped = warp_bicubic(previous, flow)
@@ -83,11 +83,8 @@ class LayeredModel(WindowModel):
         drawn = network(window, network.noise_for(flow, (down, right)), place)
         mask = network.mask(drawn, warped, labels, motion._replace(flow=flow))
         mask = mask if inputs.raw_only is None else torch.where(inputs.raw_only, 1.0, mask)
-        blend = torch.lerp(warped, drawn, mask)
-        frame = (blend + lost_detail(blend, drawn)).clamp(-1, 1)
-
-        extras = {"foreground": motion.foreground, "camera": motion.camera, "blend": blend, "previous blend": previous}
-        return Drawing(drawn, motion.flow, mask, warped, memory={"detail": frame - blend}, extras=extras, blend=lambda *_: frame)
+        extras = {"foreground": motion.foreground, "camera": motion.camera, "previous blend": previous}
+        return keeping_contrast(Drawing(drawn, motion.flow, mask, warped, extras=extras))
 
     def _refreshed(self, inputs: FrameInputs) -> FrameInputs:
         """Give the previous blend the texture of a reference frame at regular intervals."""

@@ -4,9 +4,9 @@
     background, foreground, mask, features = Unet(labels, look, warp(previous features and noise, flow))
     frame                                  = mask * (background + foreground) + (1 - mask) * warp(previous frame, flow)
 
-Both blends forget their past within some frames, so a long video cannot decay. The flow learns first, from the reference flow of
-whole clips. The U-Net then learns from crops, in which no camera's motion shows, so it follows a reference flow that is made as
-inexact as the learned one.
+Both blends forget their past within some frames, so a long video cannot decay. In use, the frame gets back the contrast that
+blending has cost. The flow learns first, from the reference flow of whole clips. The U-Net then learns from crops, in which no
+camera's motion shows, so it follows a reference flow that is made as inexact as the learned one.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -19,8 +19,9 @@ from torch.nn import functional as F
 from flow.warp import in_frame, sample, sampling_grid, warp
 from vidgen.models.networks.compact_layers import averaged, enlarged, without_grid
 from vidgen.models.networks.tiled_noise import NOISE_SIDE, tiled_noise
-from vidgen.models.networks.warps import warp_nearest
+from vidgen.models.networks.warps import warp_bicubic, warp_nearest
 from vidgen.models.translators.base import Networks
+from vidgen.models.vid2vid.blocks.contrast import keeping_contrast, previous_blend
 from vidgen.models.vid2vid.blocks.looks import CELL, class_shares, looks_of, mean_look
 from vidgen.models.vid2vid.blocks.outline_flow import included_weights
 from vidgen.models.vid2vid.explanation import explain_frame
@@ -54,7 +55,7 @@ _FLOW_GAINS, _FLOW_PIXEL_ERROR = (0.3, 1.2), 3.0
 
 
 class UnetModel(Vid2Vid):
-    """vid2vid with a `UnetGenerator`. Its memory is the look of the video, its noise, and its `Past`."""
+    """vid2vid with a `UnetGenerator`. Its memory is the look of the video, its noise, its `Past`, and the added detail."""
 
     has_capturable_step = True
     is_sensitive_to_rounding = True
@@ -85,7 +86,7 @@ class UnetModel(Vid2Vid):
         height, width = (side // self._shrink(size[0]) for side in size)
         look = self.network.look
         memory = {name: look.new_zeros(1, count, height // cell, width // cell) for name, (count, cell) in planes.items()}
-        return memory | {"looks": torch.zeros_like(look)}
+        return memory | {"looks": torch.zeros_like(look), "detail": look.new_zeros(1, 3, *size)}
 
     def prepare(self, inputs: FrameInputs) -> FrameInputs:
         """Let a training clip begin anew at each of its cuts."""
@@ -120,14 +121,17 @@ class UnetModel(Vid2Vid):
         mask = 1 - is_usable * (1 - _LEAST_MASK) * enlarged(torch.sigmoid(logit), CELL)
 
         extras = {"is_foreground": is_foreground}
-        if training is not None:
-            saturation = _LOGIT_EXCESS_SHARE * F.relu(logit.abs() - _LARGEST_LOGIT)
-            excess = (drawn - image).abs().mean((1, 2, 3)) + saturation.mean((1, 2, 3))
-            speed = known * torch.log1p(flow.abs().sum(1, keepdim=True) / shrink) / 2
-            # The mean look of the data is not that of each crop, such as one of a sunny house.
-            wanted = looks if self.takes_looks else self._looks_of(training.batch.target[:, training.time], labels)
-            extras |= {"excess": excess, "evidence": torch.cat([known, changed, speed], dim=1), "looks": wanted}
         memory = {"looks": looks, "features": features, "noise": noise, "variance": past.variance}
+        if training is None:
+            warped = warp_bicubic(previous_blend(inputs), flow)
+            return keeping_contrast(Drawing(image, flow, mask, warped, memory=memory, extras=extras))
+
+        saturation = _LOGIT_EXCESS_SHARE * F.relu(logit.abs() - _LARGEST_LOGIT)
+        excess = (drawn - image).abs().mean((1, 2, 3)) + saturation.mean((1, 2, 3))
+        speed = known * torch.log1p(flow.abs().sum(1, keepdim=True) / shrink) / 2
+        # The mean look of the data is not that of each crop, such as one of a sunny house.
+        wanted = looks if self.takes_looks else self._looks_of(training.batch.target[:, training.time], labels)
+        extras |= {"excess": excess, "evidence": torch.cat([known, changed, speed], dim=1), "looks": wanted}
         return Drawing(image, flow, mask, memory=memory, extras=extras)
 
     def _shrink(self, height: int) -> int:

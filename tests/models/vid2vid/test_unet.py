@@ -2,6 +2,7 @@
 
 import weakref
 from dataclasses import replace
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -106,6 +107,16 @@ def test_an_exported_step_gives_the_frames_of_translate():
         with torch.no_grad():
             frame, state = model.step(Condition(labels=labels[:, time : time + 1]), state)
         torch.testing.assert_close(frame[:, 0], expected[:, time], atol=1e-5, rtol=0)
+
+
+def test_the_noise_of_what_moves_by_one_pixel_does_not_hang_on_rounding():
+    model = build(_config())
+
+    def frames(pixels):
+        model.network.flow.forward = lambda _: SimpleNamespace(flow=torch.full((1, 2, HEIGHT, WIDTH), pixels))
+        return _frames(model, _labels(1).expand(-1, 2, -1, -1)).raw[..., 8:-8, 8:-8]
+
+    torch.testing.assert_close(frames(1 - 1e-5), frames(1 + 1e-5), atol=1e-4, rtol=0)
 
 
 def test_it_draws_in_the_look_that_it_has_adopted():

@@ -42,6 +42,8 @@ _FLOW_OPTIMIZER = OptimizerSettings(betas=(0.9, 0.99), module_scales=(25.0, 0.5)
 _FLOW_RATE, _FLOW_FRAMES = 2e-3, 8
 _LARGEST_SIZE = (512, 1024)
 _NOISE_CELL = 2
+_TIE_BREAK = 0.01
+"""Of a cell. An object that moves by one pixel would otherwise get other noise from each engine, as that rounds."""
 _NOISE_STEP = (23, 37)
 """Each frame adds another part of the tile of noise."""
 _KEPT_NOISE, _KEPT_FEATURES, _LEAST_MASK = 0.97, 0.5, 0.25
@@ -146,7 +148,7 @@ class UnetModel(Vid2Vid):
             new = tiled_noise(self.network.noise, cells, (down, right))
         else:
             new = torch.randn(len(cells), NOISE_CHANNELS, *cells.shape[2:], device=cells.device)
-        moved = warp_nearest(inputs.memory["noise"], F.avg_pool2d(flow, cell) / cell)
+        moved = warp_nearest(inputs.memory["noise"], F.avg_pool2d(flow, cell) / cell + _TIE_BREAK)
         kept = _KEPT_NOISE * F.avg_pool2d(known, cell)
         return kept * moved + (1 - kept.square()).sqrt() * F.interpolate(new, scale_factor=float(CELL // _NOISE_CELL))
 

@@ -2,8 +2,8 @@
 
     python tools/building/street_photos.py SOURCES -o data/street-photos
 
-SOURCES holds these folders of GitHub repositories. The generator learns only from the first group, and its weights take their
-terms, which the data set's credits.txt names:
+SOURCES holds the following folders, of which the first three are on GitHub. The generator learns only from the first group, and
+its weights take their terms, which the data set's credits.txt names:
 
     mapillary/     dataset/ of selintoker/GeoGuesserAI at 846b0393
     berlin/        VPR_datasets/Berlin_datasets/ of Harbourr/VisualPlaceRecognitionDatasets at 72b86b9a

@@ -29,7 +29,7 @@ test-slow: .venv/.ready ## run the tests that take minutes
 	.venv/bin/python -m pytest -m slow
 
 test-browser: .venv/.ready ## test the HTML pages in headless Chromium
-	.venv/bin/python -m pytest -m browser
+	.venv/bin/python -m pytest -n 2 --dist loadfile -m browser
 
 test-gpu: .venv/.ready ## train and run every kind of model on the GPU, or on a simulated one
 	.venv/bin/python -m pytest -n 2 -m gpu
